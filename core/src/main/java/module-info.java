@@ -3,8 +3,9 @@
  * Reactive, non-blocking distributed locks on Redis. Start with {@link io.monolock.ReactiveLocker}.
  *
  * <p>Only the API packages are exported. The module is open so that frameworks can call and proxy
- * the implementations of its interfaces by reflection, and so that the Reactor adapter can link to
- * {@code internal.adapter}, the quorum to {@code internal}, and the starter to the URL parser.
+ * the implementations of its interfaces by reflection, and so that the adapters and the starter can
+ * link to {@code internal.adapter}, the quorum to {@code internal}, and the starter to the URL
+ * parser.
  */
 // Reactor and Lettuce have no descriptors, but declare stable automatic module names.
 @SuppressWarnings({"requires-automatic", "requires-transitive-automatic"})

@@ -67,7 +67,7 @@ public final class LockLostException extends LockException {
    * @param cause the refresh error, or null if no refresh failed
    */
   public LockLostException(Set<String> keys, Reason reason, @Nullable LockStoreException cause) {
-    super(
+    this(
         keys,
         "Lost the lock on "
             + LockKeys.shown(keys)
@@ -76,9 +76,33 @@ public final class LockLostException extends LockException {
             + "): "
             + reason.text
             + ". Stop the work that it protects.",
-        cause,
-        true);
+        reason,
+        cause);
+  }
+
+  private LockLostException(
+      Set<String> keys, @Nullable String message, Reason reason, @Nullable Throwable cause) {
+    super(keys, String.valueOf(message), cause, true);
     this.reason = reason;
+  }
+
+  /**
+   * Returns a copy whose message also gives a likely cause.
+   *
+   * @param hint the sentences to append
+   * @return an exception with the same properties
+   */
+  public LockLostException withHint(String hint) {
+    return new LockLostException(keys(), getMessage() + " " + hint, reason, getCause());
+  }
+
+  /**
+   * Returns a copy with the calling thread's stack trace, for adapters that throw the loss.
+   *
+   * @return an exception with the same message and properties, and no suppressed exceptions
+   */
+  public LockLostException copy() {
+    return new LockLostException(keys(), getMessage(), reason, getCause());
   }
 
   /**

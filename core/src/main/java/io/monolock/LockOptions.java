@@ -26,10 +26,14 @@ public final class LockOptions {
   /** The value of {@link #permits(int)} that allows any number of holders, as for a shared lock. */
   public static final int UNLIMITED = Mode.UNLIMITED;
 
+  /** The value of {@link #finishLimit()} for a body that may continue until it ends. */
+  public static final Duration NO_LIMIT = ChronoUnit.FOREVER.getDuration();
+
   private static final int MOST_PERMITS = 1_000_000;
   private static final int MAX_WEIGHT = 10_000;
   private static final Duration SHORTEST_TTL = Duration.ofMillis(10);
   private static final Duration LONGEST = Duration.ofDays(365);
+  private static final Duration DEFAULT_MAX_HOLD = Duration.ofHours(24);
   private static final Pattern TOKEN =
       Pattern.compile("[A-Za-z0-9_-]{" + LockStore.TOKEN_LENGTH + "}");
   private static final int MAX_METADATA_BYTES = 64 * 1_024;
@@ -43,12 +47,12 @@ public final class LockOptions {
   private final Duration waitAtMost;
   private final Duration waitForStore;
   private final boolean autoRefresh;
-  private final Duration maxHold;
+  private final @Nullable Duration maxHold;
   private final boolean fenced;
   private final String metadata;
   private final @Nullable String token;
   private final Duration holdAtLeast;
-  private final boolean finishOnCancel;
+  private final @Nullable Duration finishLimit;
   private final int permits;
   private final int weight;
   private final boolean fair;
@@ -62,12 +66,12 @@ public final class LockOptions {
     this.waitAtMost = duration("waitAtMost", draft.waitAtMost, Duration.ZERO);
     this.waitForStore = duration("waitForStore", draft.waitForStore, Duration.ZERO);
     this.autoRefresh = draft.autoRefresh;
-    this.maxHold = duration("maxHold", draft.maxHold, SHORTEST_TTL);
+    this.maxHold = draft.maxHold;
     this.fenced = draft.fenced;
     this.metadata = draft.metadata;
     this.token = draft.token;
     this.holdAtLeast = duration("holdAtLeast", draft.holdAtLeast, Duration.ZERO);
-    this.finishOnCancel = draft.finishOnCancel;
+    this.finishLimit = draft.finishLimit;
     this.permits = checkedPermits(draft.permits);
     this.weight = checkedWeight(draft.weight);
     this.fair = draft.fair;
@@ -242,15 +246,15 @@ public final class LockOptions {
   }
 
   /**
-   * Limits how long automatic refreshes can keep a lock, measured from the grant. A longer initial
-   * TTL is not shortened.
+   * Limits how long a lock with {@link #autoRefresh(boolean)} is held, measured from the grant. A
+   * limit below the TTL also shortens the {@linkplain #initialTtl() first lease}.
    *
-   * @param limit 10 ms to 365 days; the default is 24 hours
+   * @param limit 10 ms to 365 days; by default, refreshes end after 24 hours
    * @return a copy with this setting
    * @throws IllegalArgumentException if the value is out of range
    */
   public LockOptions maxHold(Duration limit) {
-    return with(draft -> draft.maxHold = limit);
+    return with(draft -> draft.maxHold = duration("maxHold", limit, SHORTEST_TTL));
   }
 
   /**
@@ -318,11 +322,23 @@ public final class LockOptions {
    * <p>Put a {@code timeout} inside such a body. If it hangs, it otherwise keeps the lock until
    * {@link #maxHold(Duration)}.
    *
-   * @param on whether to let the body finish; the default is {@code false}
+   * <p>While this option is unset, {@code withLock} cancels its body. The work of {@code
+   * withLockFuture}, and of most {@code @Locked} methods, continues for up to one TTL.
+   *
+   * @param on whether to let the body finish
    * @return a copy with this setting
    */
   public LockOptions finishOnCancel(boolean on) {
-    return with(draft -> draft.finishOnCancel = on);
+    return with(draft -> draft.finishLimit = on ? NO_LIMIT : Duration.ZERO);
+  }
+
+  /**
+   * Returns the options for a future, whose work no cancellation stops. Enclosing scopes wait only
+   * for work that has a limit, so the longest possible hold time stands in for none.
+   */
+  LockOptions forFuture() {
+    Duration limit = finishLimit == null ? ttl : finishOnCancel() ? LONGEST : finishLimit;
+    return with(draft -> draft.finishLimit = limit);
   }
 
   /**
@@ -432,6 +448,21 @@ public final class LockOptions {
   }
 
   /**
+   * Returns the duration of the first lease. If {@link #maxHold(Duration)} is set and {@link
+   * #autoRefresh(boolean)} is on, it ends at that limit or at {@link #holdAtLeast(Duration)},
+   * whichever is later.
+   *
+   * @return the TTL, or less
+   */
+  public Duration initialTtl() {
+    if (maxHold == null || !autoRefresh) {
+      return ttl;
+    }
+    Duration limit = maxHold.compareTo(holdAtLeast) < 0 ? holdAtLeast : maxHold;
+    return limit.compareTo(ttl) < 0 ? limit : ttl;
+  }
+
+  /**
    * Returns the retry spec.
    *
    * @return the value of {@link #retry(Retry)}
@@ -473,7 +504,7 @@ public final class LockOptions {
    * @return the value of {@link #maxHold(Duration)}
    */
   public Duration maxHold() {
-    return maxHold;
+    return maxHold == null ? DEFAULT_MAX_HOLD : maxHold;
   }
 
   /**
@@ -515,10 +546,20 @@ public final class LockOptions {
   /**
    * Returns whether a body runs to completion after cancellation.
    *
-   * @return the value of {@link #finishOnCancel(boolean)}
+   * @return the value of {@link #finishOnCancel(boolean)}, or {@code false} if it is unset
    */
   public boolean finishOnCancel() {
-    return finishOnCancel;
+    return NO_LIMIT.equals(finishLimit);
+  }
+
+  /**
+   * Returns for how long a body may continue after a cancellation.
+   *
+   * @return {@link #NO_LIMIT} or zero if {@link #finishOnCancel(boolean)} is set, and otherwise
+   *     empty; {@code withLockFuture} passes on options with a limit of its own
+   */
+  public Optional<Duration> finishLimit() {
+    return Optional.ofNullable(finishLimit);
   }
 
   /**
@@ -564,12 +605,12 @@ public final class LockOptions {
             ttl,
             waitAtMost,
             autoRefresh,
-            maxHold,
+            maxHold(),
             fenced,
             LockKeys.escaped(metadata),
             token == null ? "new" : token.substring(0, 4) + "...",
             holdAtLeast,
-            finishOnCancel,
+            finishOnCancel(),
             shared() ? "unlimited" : permits,
             weight,
             fair,
@@ -585,12 +626,12 @@ public final class LockOptions {
     Duration waitAtMost = Duration.ofSeconds(10);
     Duration waitForStore = Duration.ZERO;
     boolean autoRefresh = true;
-    Duration maxHold = Duration.ofHours(24);
+    @Nullable Duration maxHold;
     boolean fenced;
     String metadata = "";
     @Nullable String token;
     Duration holdAtLeast = Duration.ZERO;
-    boolean finishOnCancel;
+    @Nullable Duration finishLimit;
     int permits = 1;
     int weight = 1;
     boolean fair;
@@ -610,7 +651,7 @@ public final class LockOptions {
       this.metadata = from.metadata;
       this.token = from.token;
       this.holdAtLeast = from.holdAtLeast;
-      this.finishOnCancel = from.finishOnCancel;
+      this.finishLimit = from.finishLimit;
       this.permits = from.permits;
       this.weight = from.weight;
       this.fair = from.fair;

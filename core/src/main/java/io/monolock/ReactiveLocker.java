@@ -318,6 +318,9 @@ public interface ReactiveLocker {
    * <ul>
    *   <li>The body's value, completion or error is signalled after the release. A slow or failed
    *       release delays it by at most one second and never replaces it.
+   *   <li>If the release finds a key gone, the result fails with {@link LockLostException}, or the
+   *       body's error gets it as a suppressed exception. That excludes a release by the body, a
+   *       release that was repeated after a lost reply, and a reply after the deadline.
    *   <li>If the lock is lost, the body is cancelled and the result fails with {@link
    *       LockLostException}. A value or completion after the deadline is discarded. An error from
    *       the body after the deadline is kept, with the loss as a suppressed exception.
@@ -327,6 +330,8 @@ public interface ReactiveLocker {
    *
    * <p>Cancellation while waiting stops the acquisition. Cancellation while the body runs cancels
    * the body and then releases the lock, unless {@link LockOptions#finishOnCancel(boolean)} is set.
+   * The release waits for a nested future or R2DBC transaction that is finishing, but the result
+   * does not.
    *
    * <p>The body is created, subscribed to and cancelled on the {@link Builder#publishOn} scheduler,
    * so it must not block.
@@ -511,9 +516,11 @@ public interface ReactiveLocker {
    * LockOptions, Function)}. The lock is released when the future completes. A null value results
    * in an empty {@code Mono}.
    *
-   * <p>The future is cancelled if the subscriber cancels or the lock is lost, but cancelling a
-   * future usually does not stop its work. Set {@link LockOptions#finishOnCancel(boolean)} to keep
-   * the lock until the work finishes after a cancellation.
+   * <p>Cancelling a future usually does not stop its work. If the subscriber cancels, the lock and
+   * those of the enclosing scopes are therefore held until the future completes. After one TTL, the
+   * future is cancelled and the lock is released, with a warning. {@link
+   * LockOptions#finishOnCancel(boolean)} removes that limit if {@code true}, and the wait if {@code
+   * false}. The future is also cancelled if the lock is lost.
    *
    * <p>This method is not an overload of {@code withLock} because a Kotlin lambda would match both
    * the supplier and the function.
@@ -527,7 +534,11 @@ public interface ReactiveLocker {
    */
   default <T> Mono<T> withLockFuture(
       Collection<String> keys, LockOptions options, Supplier<? extends CompletionStage<T>> work) {
-    return withLock(keys, options, future(work));
+    Function<Lock, Mono<T>> body = future(work);
+    if (options == null) {
+      throw new IllegalArgumentException("options must not be null");
+    }
+    return withLock(keys, options.forFuture(), body);
   }
 
   /**
@@ -541,7 +552,7 @@ public interface ReactiveLocker {
    * @throws IllegalArgumentException if an argument is null or invalid
    */
   default <T> Mono<T> withLockFuture(String key, Supplier<? extends CompletionStage<T>> work) {
-    return withLock(Collections.singletonList(key), defaults(), future(work));
+    return withLockFuture(Collections.singletonList(key), defaults(), work);
   }
 
   /**
@@ -556,7 +567,7 @@ public interface ReactiveLocker {
    */
   default <T> Mono<T> withLockFuture(
       Collection<String> keys, Supplier<? extends CompletionStage<T>> work) {
-    return withLock(keys, defaults(), future(work));
+    return withLockFuture(keys, defaults(), work);
   }
 
   /**
@@ -572,7 +583,7 @@ public interface ReactiveLocker {
    */
   default <T> Mono<T> withLockFuture(
       String key, Duration ttl, Supplier<? extends CompletionStage<T>> work) {
-    return withLock(Collections.singletonList(key), defaults().ttl(ttl), future(work));
+    return withLockFuture(Collections.singletonList(key), defaults().ttl(ttl), work);
   }
 
   /**
@@ -588,7 +599,7 @@ public interface ReactiveLocker {
    */
   default <T> Mono<T> withLockFuture(
       Collection<String> keys, Duration ttl, Supplier<? extends CompletionStage<T>> work) {
-    return withLock(keys, defaults().ttl(ttl), future(work));
+    return withLockFuture(keys, defaults().ttl(ttl), work);
   }
 
   /**
@@ -604,7 +615,7 @@ public interface ReactiveLocker {
    */
   default <T> Mono<T> withLockFuture(
       String key, LockOptions options, Supplier<? extends CompletionStage<T>> work) {
-    return withLock(Collections.singletonList(key), options, future(work));
+    return withLockFuture(Collections.singletonList(key), options, work);
   }
 
   /**
@@ -1202,6 +1213,8 @@ public interface ReactiveLocker {
    * starter does. It waits for at most the {@link Builder#closeTimeout}, and then logs a warning
    * with the keys of the remaining work. {@link #close} has that time again.
    *
+   * <p>It also waits for the server requests that have taken a lock and would survive a disconnect.
+   *
    * <p>Bodies that start later are not awaited. Neither is a blocking lock whose thread has ended,
    * is idle in its pool or is the subscribing thread; an adapter names that thread in the
    * acquisition's context, under the key {@code Thread.class}. An idle thread is recognized only in
@@ -1215,12 +1228,26 @@ public interface ReactiveLocker {
   }
 
   /**
+   * Waits like {@link #drain()}, for a framework that has a time limit of its own for this step. A
+   * locker that wraps another one should forward this method.
+   *
+   * @param defaultTimeout how long to wait unless {@link Builder#closeTimeout} was set; not
+   *     negative
+   * @return a {@code Mono} that completes when the bodies have ended or the time has passed; by
+   *     default the result of {@link #drain()}
+   * @throws IllegalArgumentException if the timeout is null or negative
+   */
+  default Mono<Void> drain(Duration defaultTimeout) {
+    return drain();
+  }
+
+  /**
    * Shuts down this locker and closes its store. Shutdown starts on the first subscription and
    * cannot be cancelled; later subscriptions wait for the same shutdown.
    *
    * <p>Waiters and new calls fail with {@link LockerClosedException}. Running bodies are cancelled
-   * and their subscribers receive the same error, except that bodies with {@link
-   * LockOptions#finishOnCancel(boolean)} get until the {@link Builder#closeTimeout} to finish. All
+   * and their subscribers receive the same error, except that bodies that would survive a
+   * cancellation or a client's disconnect get until the {@link Builder#closeTimeout} to finish. All
    * locks are then released, except those of blocking code or coroutines that are still running at
    * the close timeout: these are left to expire. A warning is logged if a cancelled body's keys
    * stay locked because of {@link LockOptions#holdAtLeast(Duration)}.
@@ -1302,9 +1329,9 @@ public interface ReactiveLocker {
     Builder commandTimeout(Duration timeout);
 
     /**
-     * Sets how long {@link ReactiveLocker#close()} waits for releases and for bodies that use
-     * {@link LockOptions#finishOnCancel(boolean)}. {@link ReactiveLocker#drain()} has the same
-     * limit, so a shutdown that calls both can take twice as long.
+     * Sets how long {@link ReactiveLocker#close()} waits for releases and for bodies that would
+     * survive a cancellation. {@link ReactiveLocker#drain()} has the same limit, so a shutdown that
+     * calls both can take twice as long.
      *
      * @param budget 0 to 1 hour; the default is 5 seconds
      * @return this builder

@@ -5,7 +5,6 @@ import io.monolock.Lock;
 import io.monolock.LockException;
 import io.monolock.LockLostException;
 import io.monolock.LockOptions;
-import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.reactor.CurrentLock;
@@ -49,6 +48,9 @@ public final class BlockingLock implements AutoCloseable {
   private final ManualScope scope;
   private final AtomicBoolean closed = new AtomicBoolean();
 
+  /** The thread that runs the lock's body, which alone can clear its interrupt. */
+  private volatile @Nullable Thread bodyThread;
+
   BlockingLock(ReactiveLocker locker, Lock lock, ContextView caller, boolean interruptOnLoss) {
     this.lock = lock;
     this.interrupter =
@@ -78,6 +80,23 @@ public final class BlockingLock implements AutoCloseable {
     for (Frame frame = BODIES.get(); frame != null; frame = frame.outer()) {
       if (!frame.lock().isValid()) {
         frame.lock().endScope();
+      }
+    }
+  }
+
+  /**
+   * Suspends or resumes the {@linkplain BlockingLocker#interruptOnLoss interrupts} of the bodies
+   * that the calling thread is running, around code that must not be interrupted. Suspending clears
+   * an interrupt that a loss has caused. Resuming interrupts the thread if a lock is lost.
+   *
+   * @param allowed {@code false} to suspend them until they are resumed or the body ends
+   */
+  public static void allowInterrupts(boolean allowed) {
+    for (Frame frame = BODIES.get(); frame != null; frame = frame.outer()) {
+      if (allowed && !frame.lock().closed.get()) {
+        frame.lock().interrupter.arm();
+      } else {
+        frame.lock().interrupter.disarm();
       }
     }
   }
@@ -155,7 +174,8 @@ public final class BlockingLock implements AutoCloseable {
    * Releases the lock, even if the thread is interrupted. A release that fails or takes longer than
    * one second continues in the background and is not reported here. Further calls do nothing.
    *
-   * @throws LockLostException if the lock was lost, so that part of the work was unprotected
+   * @throws LockLostException if the lock was lost or the release finds a key gone, so that part of
+   *     the work may have been unprotected
    * @throws LockerClosedException if a closing locker had already given up the lock
    * @throws IllegalStateException on a non-blocking thread; the lock is still released in the
    *     background
@@ -163,7 +183,9 @@ public final class BlockingLock implements AutoCloseable {
   @Override
   public void close() {
     if (closed.compareAndSet(false, true)) {
-      interrupter.disarm();
+      if (bodyThread == null || Thread.currentThread().equals(bodyThread)) {
+        interrupter.disarm();
+      }
       endScope();
     }
   }
@@ -181,6 +203,7 @@ public final class BlockingLock implements AutoCloseable {
       throws E {
     T value;
     Frame outer = BODIES.get();
+    bodyThread = Thread.currentThread();
     try {
       BODIES.set(new Frame(this, outer));
       ensureHeld();
@@ -190,6 +213,7 @@ public final class BlockingLock implements AutoCloseable {
       throw failure;
     } finally {
       BODIES.set(outer);
+      interrupter.disarm();
     }
     close();
     endScope(); // reports a loss even if the body called close() and caught the exception
@@ -219,7 +243,7 @@ public final class BlockingLock implements AutoCloseable {
     try {
       outcome.awaitUninterruptibly();
     } catch (LockLostException e) {
-      throw new LockLostException(e.keys(), e.reason(), (LockStoreException) e.getCause());
+      throw e.copy();
     } catch (LockerClosedException e) {
       throw new LockerClosedException(e.keys());
     }

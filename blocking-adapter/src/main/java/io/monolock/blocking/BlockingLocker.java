@@ -41,8 +41,8 @@ import reactor.util.context.ContextView;
  * outer one unless the locker is a {@link ReentrantLocker}.
  *
  * <p>Interrupting a body does not release its lock early. A closing locker rejects waiters. A body
- * whose lock it has given up fails with {@link LockerClosedException} at its next check or when it
- * ends.
+ * whose lock it has given up is interrupted, and fails with {@link LockerClosedException} at its
+ * next check or when it ends.
  *
  * <p>Do not make calls on the locker's own {@code publishOn} scheduler, because waiters could
  * occupy the threads that must deliver their locks.
@@ -111,11 +111,16 @@ public final class BlockingLocker {
   }
 
   private final ReactiveLocker locker;
-  private final boolean interruptOnLoss;
+
+  /** Null by default, which interrupts bodies but not the threads of handles. */
+  private final @Nullable Boolean interruptOnLoss;
+
   private final @Nullable ScopeInterceptor interceptor;
 
   private BlockingLocker(
-      ReactiveLocker locker, boolean interruptOnLoss, @Nullable ScopeInterceptor interceptor) {
+      ReactiveLocker locker,
+      @Nullable Boolean interruptOnLoss,
+      @Nullable ScopeInterceptor interceptor) {
     this.locker = locker;
     this.interruptOnLoss = interruptOnLoss;
     this.interceptor = interceptor;
@@ -125,11 +130,11 @@ public final class BlockingLocker {
    * Creates a blocking view of a locker. The view needs no closing.
    *
    * @param locker the locker that acquires, refreshes and releases the locks
-   * @return a view that does not interrupt on loss
+   * @return a view that {@linkplain #interruptOnLoss interrupts} a body whose lock is lost
    */
   public static BlockingLocker of(ReactiveLocker locker) {
     requireArgument(locker, "locker");
-    return new BlockingLocker(locker, false, null);
+    return new BlockingLocker(locker, null, null);
   }
 
   /**
@@ -138,22 +143,26 @@ public final class BlockingLocker {
    *
    * @param locker the locker that acquires, refreshes and releases the locks
    * @param interceptor runs each scope on the calling thread
-   * @return a view that does not interrupt on loss
+   * @return a view that {@linkplain #interruptOnLoss interrupts} a body whose lock is lost
    */
   public static BlockingLocker of(ReactiveLocker locker, ScopeInterceptor interceptor) {
     requireArgument(locker, "locker");
     requireArgument(interceptor, "interceptor");
-    return new BlockingLocker(locker, false, interceptor);
+    return new BlockingLocker(locker, null, interceptor);
   }
 
   /**
-   * Returns a view that interrupts the acquiring thread when its lock is lost, or is given up by a
-   * closing locker. The interrupt status is cleared when that thread leaves the body or closes the
-   * handle, unless another of its open locks is lost too. If an interrupted body throws, {@code
-   * withLock} throws the loss with the body's exception suppressed.
+   * Returns a view that does or does not interrupt the acquiring thread when its lock is lost, or
+   * is given up by a closing locker. By default, the bodies of {@code withLock} and {@code
+   * tryWithLock} are interrupted. The thread of a handle or a standard lock is not, because it may
+   * have moved on to other work.
    *
-   * @param enabled whether to interrupt; off by default, because an interrupt closes NIO channels
-   *     and some JDBC connections
+   * <p>The interrupt status is cleared when the thread leaves the body or closes the handle, unless
+   * another of its open locks is lost too. If an interrupted body throws, {@code withLock} throws
+   * the loss with the body's exception suppressed.
+   *
+   * @param enabled whether to interrupt for bodies and handles alike; an interrupt closes NIO
+   *     channels and some JDBC connections
    * @return a new view of the same locker
    */
   public BlockingLocker interruptOnLoss(boolean enabled) {
@@ -173,8 +182,9 @@ public final class BlockingLocker {
    * Waits for the lock, runs the body on the calling thread and releases the lock when the body has
    * returned or thrown.
    *
-   * <p>An exception from the body propagates unchanged. If the lock was also lost, the loss is
-   * added as a suppressed exception.
+   * <p>If the lock is lost, the thread is {@linkplain #interruptOnLoss interrupted}, and the call
+   * throws the loss with any exception of the body suppressed. Otherwise an exception from the body
+   * propagates unchanged, with a loss that was found later as a suppressed exception.
    *
    * @param keys 1 to 1,024 keys, acquired all or none
    * @param options how to wait for and hold the lock
@@ -184,15 +194,14 @@ public final class BlockingLocker {
    * @return the body's result
    * @throws E if the body throws it
    * @throws LockNotAcquiredException if the lock is still busy when the wait ends
-   * @throws LockLostException if a loss was detected before the body returned; one that only the
-   *     release detects is logged and reported to the observer
+   * @throws LockLostException if the lock was lost, or the release finds a key gone
    */
   public <T extends @Nullable Object, E extends Throwable> T withLock(
       Collection<String> keys, LockOptions options, Body<T, E> body) throws E {
     requireArgument(body, "body");
     requireArgument(options, "options");
     return interceptor == null || !interceptor.appliesTo(locker, keys, options)
-        ? acquire(keys, options).runAndRelease(body)
+        ? forBody().acquire(keys, options).runAndRelease(body)
         : interceptor.withLock(
             new BlockingLocker(locker, interruptOnLoss, null), keys, options, body);
   }
@@ -240,14 +249,14 @@ public final class BlockingLocker {
    * @param <E> the checked exception of the body
    * @return the body's result; empty if the lock is busy or the body returns null
    * @throws E if the body throws it
-   * @throws LockLostException if a loss was detected before the body returned
+   * @throws LockLostException if the lock was lost, or the release finds a key gone
    */
   public <T, E extends Throwable> Optional<T> tryWithLock(
       Collection<String> keys, LockOptions options, Body<@Nullable T, E> body) throws E {
     requireArgument(body, "body");
     requireArgument(options, "options");
     if (interceptor == null || !interceptor.appliesTo(locker, keys, options)) {
-      Optional<BlockingLock> lock = tryAcquire(keys, options);
+      Optional<BlockingLock> lock = forBody().tryAcquire(keys, options);
       return lock.isPresent()
           ? Optional.ofNullable(lock.get().runAndRelease(body))
           : Optional.empty();
@@ -321,7 +330,10 @@ public final class BlockingLocker {
     requireArgument(keys, "keys");
     requireArgument(acquisition, "acquisition");
     requireArgument(body, "body");
-    return await(keys, acquisition, BlockingLocker::discard).orElseThrow().runAndRelease(body);
+    return forBody()
+        .await(keys, acquisition, BlockingLocker::discard)
+        .orElseThrow()
+        .runAndRelease(body);
   }
 
   /**
@@ -513,6 +525,10 @@ public final class BlockingLocker {
     return view.isHeldByCurrentThread();
   }
 
+  private BlockingLocker forBody() {
+    return interruptOnLoss == null ? interruptOnLoss(true) : this;
+  }
+
   private Optional<BlockingLock> open(
       Collection<String> keys,
       LockOptions options,
@@ -543,7 +559,8 @@ public final class BlockingLocker {
     try {
       return Awaiter.subscribeTo(refreshed.contextWrite(caller).contextCapture())
           .awaitInterruptibly(onUndelivered)
-          .map(lock -> new BlockingLock(locker, lock, caller, interruptOnLoss));
+          .map(
+              lock -> new BlockingLock(locker, lock, caller, Boolean.TRUE.equals(interruptOnLoss)));
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new LockInterruptedException(keys);

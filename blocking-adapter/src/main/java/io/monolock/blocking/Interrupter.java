@@ -29,9 +29,9 @@ final class Interrupter {
    */
   private final AtomicBoolean sent = new AtomicBoolean();
 
-  /** Returns the trigger for one lock. An unarmed one does nothing. */
-  Trigger newTrigger(boolean armed) {
-    return new Trigger(armed);
+  /** Returns the trigger for one lock. A disabled one does nothing. */
+  Trigger newTrigger(boolean enabled) {
+    return new Trigger(enabled);
   }
 
   private void interrupt() {
@@ -57,17 +57,28 @@ final class Interrupter {
     return wasSent;
   }
 
-  /** Reports the loss of one lock at most once, and never after {@link #disarm} returns. */
+  /** Interrupts for the loss of one lock, but not between {@link #disarm} and {@link #arm}. */
   final class Trigger {
 
-    private final AtomicReference<State> state;
+    private final boolean enabled;
+    private final AtomicReference<State> state = new AtomicReference<>(State.DISARMED);
+    private volatile boolean lost;
     private volatile boolean interrupted;
 
-    private Trigger(boolean armed) {
-      state = new AtomicReference<>(armed ? State.ARMED : State.DISARMED);
+    private Trigger(boolean enabled) {
+      this.enabled = enabled;
+      arm();
+    }
+
+    /** Allows the interrupt, and sends it if the lock is already lost. */
+    void arm() {
+      if (enabled && state.compareAndSet(State.DISARMED, State.ARMED) && lost) {
+        onLoss();
+      }
     }
 
     void onLoss() {
+      lost = true;
       if (state.compareAndSet(State.ARMED, State.INTERRUPTING)) {
         try {
           openLosses.incrementAndGet();
@@ -83,8 +94,8 @@ final class Interrupter {
       while (state.get() == State.INTERRUPTING) {
         Thread.onSpinWait(); // a mutex would make the locker's non-blocking thread wait instead
       }
-      if (state.compareAndSet(State.LOST, State.DISARMED)) {
-        interrupted = onLostLockClosed();
+      if (state.compareAndSet(State.LOST, State.DISARMED) && onLostLockClosed()) {
+        interrupted = true;
       }
     }
 

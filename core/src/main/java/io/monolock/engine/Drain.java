@@ -8,6 +8,8 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
 import reactor.core.publisher.Mono;
 
 /**
@@ -19,17 +21,21 @@ final class Drain {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
+  /** The body of a hold, or a request. */
+  private record Work(Set<String> keys, BooleanSupplier isRunning) {}
+
   private final EngineContext engine;
-  private final Queue<Hold> holds;
+  private final Queue<Work> running = new ArrayDeque<>();
   private final Thread caller = Thread.currentThread();
   private final Duration timeout;
   private final long deadline;
 
   Drain(EngineContext engine, List<Hold> holds, Duration timeout) {
     this.engine = engine;
-    this.holds = new ArrayDeque<>(holds);
     this.timeout = timeout;
     this.deadline = Nanos.after(engine.now(), timeout);
+    holds.forEach(hold -> running.add(new Work(hold.keys().asSet(), () -> isWorking(hold))));
+    engine.requests().forEach(each -> running.add(new Work(each.keys(), each::isProtected)));
   }
 
   /** Completes when the work has ended or the time is up. Subscribe once. */
@@ -44,9 +50,9 @@ final class Drain {
   /** The work's own error would blame the client that is closed under it. */
   private void warnAboutRemainingWork() {
     List<String> keys =
-        holds.stream()
-            .filter(this::isWorking)
-            .flatMap(hold -> engine.lock().call(hold::keys).asList().stream())
+        running.stream()
+            .filter(work -> work.isRunning().getAsBoolean())
+            .flatMap(work -> work.keys().stream())
             .distinct()
             .sorted()
             .toList();
@@ -56,10 +62,10 @@ final class Drain {
   }
 
   private boolean isOver() {
-    while (!holds.isEmpty() && !isWorking(holds.element())) {
-      holds.remove();
+    while (!running.isEmpty() && !running.element().isRunning().getAsBoolean()) {
+      running.remove();
     }
-    return holds.isEmpty() || engine.now() >= deadline;
+    return running.isEmpty() || engine.now() >= deadline;
   }
 
   private boolean isWorking(Hold hold) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.monolock.engine.lease.LeaseRegistry;
 import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.EngineContext;
@@ -19,8 +21,8 @@ import reactor.core.publisher.Sinks;
  * Closes a locker in phases, each with a time limit:
  *
  * <ol>
- *   <li>Fail the waiters, abort the scopes and release all other locks. Bodies with {@code
- *       finishOnCancel} may continue until the close timeout.
+ *   <li>Fail the waiters, abort the scopes and release all other locks. Bodies that would survive a
+ *       cancellation may continue until the close timeout.
  *   <li>Abort those bodies too, and wait briefly for the last releases. The keys of work that
  *       cannot be stopped are left to expire.
  *   <li>Close the store and stop the timers.
@@ -31,12 +33,13 @@ import reactor.core.publisher.Sinks;
 final class Shutdown {
 
   private static final Logger LOG = LoggerFactory.getLogger(Shutdown.class);
+  static final Duration DEFAULT_CLOSE_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration FINAL_RELEASE_TIMEOUT = Duration.ofSeconds(1);
 
   private final EngineContext engine;
   private final WaitQueues queues;
   private final LeaseRegistry leases;
-  private final Duration closeTimeout;
+  private final @Nullable Duration closeTimeout;
   private final @Nullable Disposable ownedTimer;
   private final Sinks.Empty<Void> announced = Sinks.empty();
   private final Sinks.Empty<Void> started = Sinks.empty();
@@ -47,12 +50,13 @@ final class Shutdown {
   /**
    * Prepares the shutdown of one locker.
    *
+   * @param closeTimeout null unless the application has set it
    * @param ownedTimer the timer to dispose, or null if it belongs to the application
    */
   Shutdown(
       EngineContext engine,
       WaitQueues queues,
-      Duration closeTimeout,
+      @Nullable Duration closeTimeout,
       @Nullable Disposable ownedTimer) {
     this.engine = engine;
     this.queues = queues;
@@ -71,8 +75,9 @@ final class Shutdown {
   }
 
   /** Starts to wait for running work. */
-  Mono<Void> drain() {
-    return finished().or(new Drain(engine, leases.holdsWithFinishingWork(), closeTimeout).await());
+  Mono<Void> drain(Duration defaultTimeout) {
+    Duration timeout = requireNonNullElse(closeTimeout, defaultTimeout);
+    return finished().or(new Drain(engine, leases.holdsWithFinishingWork(), timeout).await());
   }
 
   /** Fails with the pending calls, for a call that waits outside the engine. */
@@ -104,7 +109,9 @@ final class Shutdown {
     started.tryEmitEmpty();
     leases.closeAll(false);
     lock.run(() -> leases.whenAllSettled(() -> lock.afterUnlock(settled::tryEmitEmpty)));
-    Duration left = closeTimeout.minusNanos(engine.now() - startedAt);
+    Duration left =
+        requireNonNullElse(closeTimeout, DEFAULT_CLOSE_TIMEOUT)
+            .minusNanos(engine.now() - startedAt);
     settled
         .asMono()
         .timeout(

@@ -20,6 +20,7 @@ import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.internal.adapter.LockLender;
+import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
@@ -195,7 +196,8 @@ final class StoreLocker implements ReactiveLocker {
       Collection<String> keys,
       LockOptions options,
       Function<? super Lock, ? extends Publisher<T>> body) {
-    return LockScope.flux(acquire(keys, options), required("body", body));
+    return LockScope.flux(
+        acquire(keys, options).contextWrite(LockedRequest::forStream), required("body", body));
   }
 
   @Override
@@ -257,8 +259,18 @@ final class StoreLocker implements ReactiveLocker {
 
   @Override
   public Mono<Void> drain() {
+    return drain(Shutdown.DEFAULT_CLOSE_TIMEOUT);
+  }
+
+  @Override
+  public Mono<Void> drain(Duration defaultTimeout) {
+    if (required("defaultTimeout", defaultTimeout).isNegative()) {
+      throw new IllegalArgumentException(
+          "defaultTimeout must not be negative, was " + defaultTimeout);
+    }
     return Mono.defer(
-        () -> shutdown.drain().publishOn(engine.callbacks().schedulerForSubscriber()));
+        () ->
+            shutdown.drain(defaultTimeout).publishOn(engine.callbacks().schedulerForSubscriber()));
   }
 
   @Override

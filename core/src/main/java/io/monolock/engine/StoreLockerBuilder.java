@@ -30,7 +30,7 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   private @Nullable Scheduler timer;
   private @Nullable Scheduler publishOn;
   private Duration commandTimeout = Duration.ofSeconds(2);
-  private Duration closeTimeout = Duration.ofSeconds(5);
+  private @Nullable Duration closeTimeout;
   private Duration turn = Duration.ofMillis(100);
   private boolean approximatePermitOrder;
   private int maxWaiters = DEFAULT_MAX_WAITERS;

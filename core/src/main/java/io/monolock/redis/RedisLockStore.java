@@ -551,6 +551,11 @@ public final class RedisLockStore implements LockStore {
   }
 
   @Override
+  public boolean sharesNamespace() {
+    return prefix.isEmpty();
+  }
+
+  @Override
   public Mono<Boolean> forceRelease(String key) {
     return locks.forceRelease(key);
   }

@@ -37,6 +37,11 @@ public abstract class DelegatingLockStore implements LockStore {
   }
 
   @Override
+  public boolean sharesNamespace() {
+    return store.sharesNamespace();
+  }
+
+  @Override
   public void check(LockKeys keys, Duration longest, boolean fenced) {
     store.check(keys, longest, fenced);
   }

@@ -137,6 +137,17 @@ public interface LockStore {
   default void check(LockKeys keys, Duration longest, boolean fenced) {}
 
   /**
+   * Returns whether a lock's key is also the name under which the application would store data, as
+   * in Redis without a key prefix. The error for a lost lock then names that as a possible cause.
+   * It must not perform I/O.
+   *
+   * @return whether locks and application data can collide; by default {@code false}
+   */
+  default boolean sharesNamespace() {
+    return false;
+  }
+
+  /**
    * Splits the keys of a lock into the parts that one operation can cover, such as the keys of one
    * hash slot. It must not perform I/O. By default all keys form one part.
    *

@@ -2,6 +2,7 @@
 package io.monolock.examples;
 
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
+import io.monolock.LockLostException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import java.time.Duration;
@@ -37,13 +38,21 @@ final class TicketOffice {
 
   /** Sells a seat under the distributed lock. Emits false if the show is sold out. */
   Mono<Boolean> sellUnderLock(Ledger ledger) {
-    return locker.withLock(
-        SHOW,
-        options,
-        lock ->
-            sellOneSeat()
-                .doOnNext(seat -> ledger.sold(seat, lock.fencingToken().orElseThrow()))
-                .hasElement());
+    return locker
+        .withLock(
+            SHOW,
+            options,
+            lock ->
+                sellOneSeat()
+                    .doOnNext(seat -> ledger.sold(seat, lock.fencingToken().orElseThrow()))
+                    .hasElement())
+        .onErrorReturn(TicketOffice::wasKeyTaken, true);
+  }
+
+  /** The sale goes on after such a loss, so that the ledger shows its damage. */
+  private static boolean wasKeyTaken(Throwable error) {
+    return error instanceof LockLostException loss
+        && loss.reason() == LockLostException.Reason.TAKEN;
   }
 
   /** Sells the seat with the highest number left; empty when there is none. */

@@ -8,6 +8,7 @@ import io.monolock.LockNotAcquiredException
 import io.monolock.LockOptions
 import io.monolock.LockStoreException
 import io.monolock.LockerClosedException
+import io.monolock.internal.adapter.LockedRequest
 import io.monolock.store.LockKeys
 import io.monolock.store.StoreProblem.Reason
 import kotlinx.coroutines.CoroutineScope
@@ -64,7 +65,12 @@ internal class Election<T>(
     while (true) {
       term = null
       try {
-        return locker.withLock(key, untilElected) { lock -> lead(lock) }
+        val granted =
+          locker.reactive
+            .acquire(key, untilElected)
+            .contextWrite(LockedRequest::forStream)
+            .refreshedUntilResumed { awaitGranted(untilElected) }
+        return locker.reactive.runAndRelease(granted, untilElected) { lock -> lead(lock) }
       } catch (e: LockException) {
         if (!competesAgainAfter(e)) {
           throw e

@@ -3,6 +3,7 @@ package io.monolock.coroutines
 
 import io.monolock.LockOptions
 import io.monolock.ReactiveLocker
+import io.monolock.internal.adapter.LockedRequest
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.flowOn
@@ -61,7 +62,8 @@ public fun <T> Flow<T>.withLock(
 ): Flow<T> {
   SupportedVersions.verify()
   val upstream = this
-  val acquisition = locker.acquire(keys, options) // throws for bad input, before any collection
+  // throws for bad input, before any collection
+  val acquisition = locker.acquire(keys, options).contextWrite(LockedRequest::forStream)
   return flow {
     val lock = acquisition.refreshedUntilResumed { awaitGranted(options) }
     val scope = LockScope(locker, lock, options, reactorContext())

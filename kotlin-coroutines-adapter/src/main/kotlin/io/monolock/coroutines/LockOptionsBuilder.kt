@@ -69,7 +69,7 @@ public class LockOptionsBuilder internal constructor(
       options = options.autoRefresh(value)
     }
 
-  /** The time after the grant beyond which the lock is not refreshed. */
+  /** The time after the grant at which a refreshed lock ends, even if the TTL is longer. */
   public var maxHold: Duration
     get() = options.maxHold().toKotlinDuration()
     set(value) {

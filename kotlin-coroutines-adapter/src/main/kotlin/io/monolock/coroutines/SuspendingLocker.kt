@@ -157,8 +157,9 @@ public class SuspendingLocker internal constructor(
    * enclosing flow; use `Flow.withLock` instead. It may release the lock early and continue.
    *
    * If the caller is cancelled, the block is cancelled too, unless [LockOptions.finishOnCancel] is
-   * set. Either way the lock is held until the block ends. The release cannot be cancelled, does
-   * not change the result and delays it by at most one second.
+   * set. Either way the lock is held until the block ends. The release cannot be cancelled, and
+   * delays the result by at most one second. It changes the result only if it finds a key gone,
+   * which counts as a loss.
    *
    * If the lock is lost, the block is cancelled and joined, and its value is discarded. An
    * exception from the block takes precedence, with the loss suppressed. A block that ignores
@@ -176,13 +177,15 @@ public class SuspendingLocker internal constructor(
    * function has ended. Each enclosing scope delays its result by at most 100 ms for that.
    *
    * The lock does not wait for a `Flow` that a proxy returns, for a call in the collector of a
-   * locked flow, or for a nested function that continues through `finishOnCancel`.
+   * locked flow, or for a nested function that continues through `finishOnCancel`, unless that
+   * function starts an R2DBC transaction.
    *
    * ### Cleanup that locks the same key
    *
    * **The cleanup of a cancelled function gets the key once the body that acquired it has ended.
    * It borrows the lock if that suffices; otherwise the lock is released for it.** A block ends with
-   * its children, so it must not wait for such cleanup. A `@Locked` call also ends when cancelled.
+   * its children, so it must not wait for such cleanup. A `@Locked` call also ends when its
+   * function is cancelled.
    *
    * A borrower goes ahead of waiting callers and excludes other cleanups, but not cancelled code
    * that is still stopping. Readers do not wait for each other. Even a single attempt waits up to

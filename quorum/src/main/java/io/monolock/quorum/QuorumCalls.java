@@ -232,6 +232,11 @@ abstract class QuorumCalls implements LockStore {
   }
 
   @Override
+  public boolean sharesNamespace() {
+    return quorum.members.stream().anyMatch(member -> member.store.sharesNamespace());
+  }
+
+  @Override
   public Duration overdue(Duration timeout) {
     quorum.members.forEach(member -> member.store.overdue(timeout));
     return Duration.ZERO; // Calls to members have their own timeouts.

@@ -5,6 +5,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.adapter.LockedRequest;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -113,6 +114,27 @@ public final class LockOperators {
   public static <T> UnaryOperator<Publisher<T>> locked(
       ReactiveLocker locker, Collection<String> keys, Duration ttl) {
     return locked(locker, keys, locker.defaults().ttl(ttl));
+  }
+
+  /**
+   * Keeps a client's disconnect from stopping a request that has taken a lock. Apply it last to the
+   * {@code Mono} that computes the response, whose cancellation it takes for a disconnect. The
+   * Spring Boot starter does that for WebFlux.
+   *
+   * <p>Once a subscription with the handler's context has received a lock for a single result, a
+   * cancellation takes effect only when the handler ends. Its value is then discarded and its error
+   * is logged. A handler that is still running after the longest TTL of those locks is cancelled,
+   * with a warning. {@link ReactiveLocker#drain()} waits for such requests.
+   *
+   * <p>A request is cancelled at once while it waits for its first lock, and while it has a locked
+   * stream but no lock for a single result. Cancellations inside the handler, such as a {@code
+   * timeout}, are not affected.
+   *
+   * @param <T> the result type
+   * @return an operator for {@code Mono.transform}
+   */
+  public static <T> UnaryOperator<Mono<T>> finishOnDisconnect() {
+    return handler -> LockedRequest.run(handler, () -> false);
   }
 
   /**

@@ -5,7 +5,9 @@ import io.monolock.Lock;
 import io.monolock.LockMode;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.adapter.Finisher;
 import io.monolock.store.LockKeys;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -129,9 +131,17 @@ final class Nesting {
     return new NestedLock(keys, Optional.of(new Part(own, own.keys())), held);
   }
 
-  /** Ends the body when an outer lock ends. The scope's own lock guards the body separately. */
-  <T> Flux<T> whileHeld(Publisher<T> body) {
-    return whileHeld(held, body);
+  /**
+   * Guards the body of a scope whose keys are all held already, for one subscription. The outer
+   * locks decide whether it finishes after a cancellation, unless it is a future.
+   */
+  <T> Flux<T> reenter(LockOptions options, Flux<T> body) {
+    Duration limit = options.finishLimit().orElse(Duration.ZERO);
+    if (limit.isZero() || options.finishOnCancel()) {
+      return whileHeld(held, body);
+    }
+    Finisher finisher = Finisher.forBody(keys, limit);
+    return finisher.around(whileHeld(held, finisher.protect(limit, body)));
   }
 
   /** Ends the body when any of the locks ends, even if another lock has finishOnCancel. */

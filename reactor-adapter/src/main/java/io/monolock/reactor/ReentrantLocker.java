@@ -41,7 +41,8 @@ import reactor.core.publisher.Mono;
  * the outer lease, so only its options {@code fenced}, {@code token}, {@code permits} and {@code
  * weight} apply. If the outer lock is lost or released, the nested body is cancelled with that
  * lock's {@link LockLostException}. If the outer lock has {@code finishOnCancel}, a cancelled
- * nested body continues until the outer scope ends.
+ * nested body continues until the outer scope ends. A cancelled {@code withLockFuture} keeps the
+ * outer lock as it would keep its own.
  *
  * <p>Concurrent nested scopes do not exclude each other. A shared scope can nest in any lock. An
  * exclusive scope inside a shared one fails with {@link IllegalStateException}, because two such
@@ -179,6 +180,7 @@ public final class ReentrantLocker implements ReactiveLocker {
           // downstream operator may treat a value as completion, and release the lock.
           return inner(
                   nesting,
+                  options,
                   body,
                   own -> taking.take(nesting.missing(), options, own.andThen(Flux::singleOrEmpty)))
               .singleOrEmpty();
@@ -198,7 +200,11 @@ public final class ReentrantLocker implements ReactiveLocker {
           Nesting nesting = Nesting.of(context, locker, wanted, options);
           return nesting.isNone()
               ? outermost
-              : inner(nesting, body, own -> locker.withLockMany(nesting.missing(), options, own));
+              : inner(
+                  nesting,
+                  options,
+                  body,
+                  own -> locker.withLockMany(nesting.missing(), options, own));
         });
   }
 
@@ -213,10 +219,11 @@ public final class ReentrantLocker implements ReactiveLocker {
    */
   private <T> Flux<T> inner(
       Nesting nesting,
+      LockOptions options,
       Function<? super Lock, ? extends Publisher<T>> body,
       Function<Function<Lock, Flux<T>>, Publisher<T>> taking) {
     return nesting.isComplete()
-        ? nesting.whileHeld(inScopeOf(nesting::lock, body))
+        ? nesting.reenter(options, inScopeOf(nesting::lock, body))
         : Flux.from(
             taking.apply(own -> nesting.untilCancelled(inScopeOf(() -> nesting.lock(own), body))));
   }
@@ -274,6 +281,11 @@ public final class ReentrantLocker implements ReactiveLocker {
   @Override
   public Mono<Void> drain() {
     return locker.drain();
+  }
+
+  @Override
+  public Mono<Void> drain(Duration defaultTimeout) {
+    return locker.drain(defaultTimeout);
   }
 
   @Override

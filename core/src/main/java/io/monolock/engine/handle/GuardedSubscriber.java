@@ -6,9 +6,13 @@ import static java.util.Objects.requireNonNull;
 import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockerClosedException;
+import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EnclosingScope;
+import io.monolock.internal.adapter.EnclosingLocks;
+import io.monolock.internal.adapter.Finisher;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -23,15 +27,18 @@ import org.reactivestreams.Subscription;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.CoreSubscriber;
+import reactor.core.Disposable;
+import reactor.core.Disposables;
 import reactor.core.publisher.Operators;
+import reactor.core.scheduler.Scheduler;
 import reactor.util.context.Context;
 
 /**
  * Subscribes to a body that needs a lock, and forwards its signals only while the lock is valid.
  *
  * <p>No combination of Reactor's operators does all of this: race the body against the loss of the
- * lock, check each signal against the deadline, let a cancelled body finish on request, and survive
- * fatal errors so that the lock is still released.
+ * lock, check each signal against the deadline, and survive fatal errors so that the lock is still
+ * released. A body that must finish after a cancellation has a {@link Finisher} as its downstream.
  *
  * <p>Elements pass through on the body's thread without taking the engine lock, so this class is
  * thread-safe by itself.
@@ -40,16 +47,22 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
 
   private static final Logger LOG = LoggerFactory.getLogger(GuardedSubscriber.class);
 
-  /** The context key under which nested bodies find the innermost body that owns its lock. */
-  private static final Object SCOPE_KEY = EnclosingScope.class;
-
   private final LockHandle lock;
   private final boolean ownsLock;
   private final @Nullable Function<? super Lock, ? extends Publisher<T>> body;
   private final CoreSubscriber<? super T> downstream;
   private final Context context;
 
-  /** The lock of the enclosing scope, if this body owns its lock and is nested. */
+  /** The innermost body around this one. */
+  private final @Nullable GuardedSubscriber<?> outer;
+
+  /** The innermost body around this one that owns its lock. */
+  private final @Nullable GuardedSubscriber<?> enclosingScope;
+
+  /** The innermost finisher around this body. */
+  private final @Nullable Finisher finisher;
+
+  /** The lock of the enclosing scope, if cancelling that scope releases this body's own lock. */
   private final @Nullable LockHandle parent;
 
   private final Executor callbacks;
@@ -59,10 +72,8 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   /** Set by whichever comes first: the body's terminal signal, an abort or a cancellation. */
   private final AtomicBoolean decided = new AtomicBoolean();
 
-  private volatile boolean started;
-
-  /** Whether the downstream has cancelled and the body continues because of finishOnCancel. */
-  private volatile boolean detached;
+  /** Whether this subscriber postpones the lock's release for nested work that is finishing. */
+  private volatile boolean keepsLock;
 
   /** Whether the body has terminated or received its cancellation. */
   private volatile boolean stopped;
@@ -72,18 +83,33 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
       LockHandle lock,
       Function<? super Lock, ? extends Publisher<T>> body,
       CoreSubscriber<? super T> downstream) {
-    new GuardedSubscriber<T>(lock, true, body, downstream).start();
+    run(lock, true, body, downstream);
   }
 
   /** Runs a body under a lock that its caller releases. */
   static <T> void runWhileHeld(
       LockHandle lock, Publisher<T> body, CoreSubscriber<? super T> downstream) {
-    new GuardedSubscriber<T>(lock, false, handle -> body, downstream).start();
+    run(lock, false, handle -> body, downstream);
+  }
+
+  private static <T> void run(
+      LockHandle lock,
+      boolean ownsLock,
+      Function<? super Lock, ? extends Publisher<T>> body,
+      CoreSubscriber<? super T> downstream) {
+    Duration finishLimit = lock.finishLimit();
+    if (finishLimit.isZero()) {
+      new GuardedSubscriber<T>(lock, ownsLock, body, downstream).start(guard -> true);
+      return;
+    }
+    Finisher own = Finisher.forBody(lock.keys(), finishLimit);
+    new GuardedSubscriber<T>(lock, ownsLock, body, own.<T>around(downstream))
+        .start(guard -> own.start(finishLimit, guard.scheduler()));
   }
 
   /** Keeps the lock alive and signals its loss, without a body. */
   static <T> void watch(LockHandle lock, CoreSubscriber<? super T> downstream) {
-    new GuardedSubscriber<T>(lock, false, null, downstream).start();
+    new GuardedSubscriber<T>(lock, false, null, downstream).start(guard -> true);
   }
 
   private GuardedSubscriber(
@@ -97,13 +123,18 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
     this.downstream = downstream;
     this.callbacks = lock.newCallbackExecutor();
     this.signals = new SignalSerializer<>(downstream, this::onDownstreamThrew);
-    Context outer = downstream.currentContext();
-    this.context = ownsLock ? outer.put(SCOPE_KEY, this) : outer;
-    GuardedSubscriber<?> enclosing = ownsLock ? enclosingScope() : null;
-    this.parent = enclosing == null ? null : enclosing.lock;
+    Context around = downstream.currentContext();
+    this.context = body == null ? around : around.put(EnclosingLocks.class, this);
+    this.outer = EnclosingLocks.of(around) instanceof GuardedSubscriber<?> guard ? guard : null;
+    this.enclosingScope = outer == null || outer.ownsLock ? outer : outer.enclosingScope;
+    this.finisher = Finisher.of(around);
+    boolean endsWithScope =
+        ownsLock && enclosingScope != null && enclosingScope.finisher == finisher;
+    this.parent = endsWithScope ? requireNonNull(enclosingScope).lock : null;
   }
 
-  private void start() {
+  /** Subscribes to the body if the condition holds. It is tested last, just before that. */
+  private void start(Predicate<GuardedSubscriber<T>> mayStart) {
     if (parent != null) {
       parent.addNestedScope(lock);
     }
@@ -115,8 +146,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
     if (ownsLock && !lock.setOwningBody(this)) {
       abortForClose();
     }
-    if (body != null && !decided.get()) {
-      started = true;
+    if (body != null && !decided.get() && mayStart.test(this)) {
       try {
         requireNonNull(body.apply(lock), "the lock body must not be null").subscribe(this);
       } catch (Throwable e) {
@@ -125,10 +155,50 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
     }
   }
 
+  // Called by nested work
+
+  @Override
+  public boolean isHeld() {
+    return lock.isValid();
+  }
+
+  @Override
+  public Scheduler scheduler() {
+    return lock.schedulerFor(callbacks);
+  }
+
+  @Override
+  public Disposable keep(Runnable onLoss) {
+    Disposable.Composite keepers = Disposables.composite();
+    for (GuardedSubscriber<?> guard = this; guard != null; guard = guard.outer) {
+      keepers.add(keep(guard.lock, onLoss));
+    }
+    return keepers;
+  }
+
+  private static Disposable keep(LockHandle lock, Runnable onLoss) {
+    return new DirectMono<Void>(
+            subscriber -> {
+              GuardedSubscriber<Void> keeper =
+                  new GuardedSubscriber<>(lock, false, null, subscriber);
+              keeper.keepsLock = true;
+              keeper.start(guard -> true);
+            })
+        .subscribe(
+            null,
+            ended -> {
+              if (lock.lossUnlessReleased() != null) {
+                onLoss.run();
+              }
+            });
+  }
+
   @Override
   public Set<String> heldKeys(Predicate<LockStore> stores) {
     Set<String> keys = new TreeSet<>();
-    for (GuardedSubscriber<?> scope = this; scope != null; scope = scope.enclosingScope()) {
+    for (GuardedSubscriber<?> scope = ownsLock ? this : enclosingScope;
+        scope != null;
+        scope = scope.enclosingScope) {
       if (scope.lock.isValid() && stores.test(scope.lock.store())) {
         keys.addAll(scope.lock.keys());
       }
@@ -145,6 +215,18 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   /** Returns whether a closing scope waits for this body instead of aborting it. */
   boolean delaysRelease() {
     return !stopped && (ownsLock || decided.get());
+  }
+
+  /** Returns whether a closing scope leaves its release to the end of this subscriber. */
+  boolean postponesRelease() {
+    return keepsLock && !stopped;
+  }
+
+  /** Returns whether a finisher protects this body itself, not only a body around it. */
+  boolean survivesCancellation() {
+    return finisher != null
+        && (outer == null || outer.finisher != finisher)
+        && finisher.isProtecting();
   }
 
   void onLockEnded() {
@@ -191,9 +273,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   public void onComplete() {
     if (!abortIfLost() && decide()) {
       markStopped();
-      if (!detached) {
-        signals.complete();
-      }
+      signals.complete();
     }
   }
 
@@ -203,7 +283,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
         signalled != null
             ? signalled
             : new NullPointerException("the lock body signalled a null error");
-    if (!decide() || detached) {
+    if (!decide()) {
       if (!(error instanceof LockLostException)) { // The loss of a nested lock has its own warning.
         LOG.warn("The body under lock {} failed after it was cancelled", keysForLog(), error);
       }
@@ -237,10 +317,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   @Override
   public void cancel() {
     signals.discardElements();
-    if (started && lock.finishesOnCancel()) {
-      detached = true;
-      callbacks.execute(() -> request(Long.MAX_VALUE));
-    } else if (decide()) {
+    if (decide()) {
       if (body == null) {
         markStopped();
       } else {
@@ -253,21 +330,15 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   /** The enclosing scopes must keep their locks until the cancellation has reached the body. */
   private void cancelOnCallbackThread() {
     List<LockHandle> enclosing = new ArrayList<>();
-    for (GuardedSubscriber<?> scope = enclosingScope();
-        scope != null;
-        scope = scope.enclosingScope()) {
+    for (GuardedSubscriber<?> scope = enclosingScope; scope != null; scope = scope.enclosingScope) {
       enclosing.add(scope.lock);
     }
-    enclosing.forEach(outer -> outer.addBody(this));
+    enclosing.forEach(handle -> handle.addBody(this));
     callbacks.execute(
         () -> {
           cancelBody();
-          enclosing.forEach(outer -> outer.removeBody(this));
+          enclosing.forEach(handle -> handle.removeBody(this));
         });
-  }
-
-  private @Nullable GuardedSubscriber<?> enclosingScope() {
-    return downstream.currentContext().getOrDefault(SCOPE_KEY, null);
   }
 
   private void onDownstreamThrew(Throwable e) {
@@ -316,9 +387,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
 
   private void fail(Throwable error) {
     signals.discardElements();
-    if (!detached) {
-      signals.error(error);
-    }
+    signals.error(error);
   }
 
   private void cancelBody() {

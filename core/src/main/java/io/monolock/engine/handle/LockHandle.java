@@ -15,6 +15,7 @@ import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.engine.runtime.StoreRequest;
+import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem;
@@ -31,6 +32,7 @@ import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
+import reactor.core.scheduler.Scheduler;
 
 /**
  * The {@link Lock} that a caller receives. It delegates to a {@link Hold}, and tracks the bodies
@@ -41,6 +43,9 @@ public final class LockHandle implements Lock, HoldListener {
 
   private final EngineContext engine;
   private final Hold hold;
+
+  /** The server request that has acquired the lock. */
+  private final @Nullable LockedRequest request;
 
   // Guarded by the engine lock.
   private final SmallSet<GuardedSubscriber<?>> bodies = new SmallSet<>();
@@ -53,13 +58,33 @@ public final class LockHandle implements Lock, HoldListener {
   private LockHandle(EngineContext engine, Hold hold) {
     this.engine = engine;
     this.hold = hold;
+    this.request = LockedRequest.of(hold.context());
   }
 
   /** Wraps a valid hold that is about to be emitted. Requires the engine lock. */
   public static Lock open(EngineContext engine, Hold hold) {
     LockHandle handle = new LockHandle(engine, hold);
     hold.deliverTo(handle);
+    if (handle.request != null) {
+      engine.lock().afterUnlock(handle::protectRequest);
+    }
     return handle;
+  }
+
+  private void protectRequest() {
+    countInRequest(1);
+    if (request != null && !isForStream()) {
+      request.protect(keys(), hold.options().ttl(), schedulerFor(engine.callbacks()));
+      request.addTo(engine.requests());
+    }
+  }
+
+  private void countInRequest(int change) {
+    requireNonNull(request).count(isForStream() ? 0 : change, isForStream() ? change : 0);
+  }
+
+  private boolean isForStream() {
+    return LockedRequest.isForStream(hold.context());
   }
 
   @Override
@@ -172,14 +197,30 @@ public final class LockHandle implements Lock, HoldListener {
 
   @Override
   public <T> Mono<T> whileHeld(Mono<T> body) {
-    return FatalErrorSubscriber.wrap(Lock.super.whileHeld(body));
+    // The value waits for the completion, because a downstream operator may release the lock for
+    // it.
+    return FatalErrorSubscriber.wrap(guarded(body).singleOrEmpty());
   }
 
   @Override
   public <T> Flux<T> whileHeldMany(Publisher<T> body) {
+    Flux<T> guarded = guarded(body);
+    return request == null || isForStream() ? guarded : countedAsStream(guarded, request);
+  }
+
+  private <T> Flux<T> guarded(Publisher<T> body) {
     requireNonNull(body, "body");
     return new DirectFlux<>(
         subscriber -> GuardedSubscriber.<T>runWhileHeld(this, body, subscriber));
+  }
+
+  /** The first body of a manually managed lock shows what the request has taken it for. */
+  private <T> Flux<T> countedAsStream(Flux<T> body, LockedRequest owner) {
+    return Flux.defer(
+        () ->
+            engine.lock().call(() -> owningBody == null && bodies.isEmpty())
+                ? body.doFirst(() -> owner.count(-1, 1)).doFinally(signal -> owner.count(1, -1))
+                : body);
   }
 
   @Override
@@ -207,6 +248,9 @@ public final class LockHandle implements Lock, HoldListener {
   public void onHoldEnded() {
     bodies.toList().forEach(body -> engine.lock().afterUnlock(body::onLockEnded));
     releaseRemainingParts();
+    if (request != null) {
+      engine.lock().afterUnlock(() -> countInRequest(-1));
+    }
   }
 
   /** A scope does this itself, because only it knows when its work has stopped. */
@@ -218,16 +262,20 @@ public final class LockHandle implements Lock, HoldListener {
 
   @Override
   public boolean hasFinishingWork() {
-    return owningBody != null && (finishesOnCancel() || owningBody.hasStopped());
+    return owningBody != null && (mayFinish(owningBody) || owningBody.hasStopped());
   }
 
   @Override
   public void onLockerClosing(boolean force) {
     if (owningBody == null) {
       hold.release();
-    } else if (force || !finishesOnCancel()) {
+    } else if (force || !mayFinish(owningBody)) {
       engine.lock().afterUnlock(owningBody::onLockerClosed);
     }
+  }
+
+  private boolean mayFinish(GuardedSubscriber<?> body) {
+    return !finishLimit().isZero() || body.survivesCancellation();
   }
 
   // Support for bodies
@@ -236,8 +284,13 @@ public final class LockHandle implements Lock, HoldListener {
     return engine.callbacks().forSubscriber();
   }
 
-  boolean finishesOnCancel() {
-    return hold.options().finishOnCancel();
+  Scheduler schedulerFor(Executor callbacks) {
+    return engine.callbacks().asScheduler(callbacks);
+  }
+
+  /** Returns for how long a body continues after a cancellation. */
+  Duration finishLimit() {
+    return hold.options().finishLimit().orElse(Duration.ZERO);
   }
 
   /** Returns why the lock is no longer valid, or null if it is valid. */
@@ -249,6 +302,11 @@ public final class LockHandle implements Lock, HoldListener {
   @Nullable LockLostException lossUnlessReleased() {
     LockLostException loss = loss();
     return loss != null && engine.lock().call(hold::isReleased) ? null : loss;
+  }
+
+  /** Returns the loss that the release has found so far, or null. */
+  @Nullable LockLostException lossAtRelease() {
+    return hold.lossAtRelease();
   }
 
   void onWorkCancelled() {
@@ -288,7 +346,7 @@ public final class LockHandle implements Lock, HoldListener {
 
   /** Announces the releases that cancelling this lock's scope causes, including nested ones. */
   void announceRelease() {
-    if (!finishesOnCancel()) {
+    if (finishLimit().isZero()) {
       engine
           .lock()
           .call(
@@ -350,12 +408,21 @@ public final class LockHandle implements Lock, HoldListener {
   }
 
   /**
-   * Takes one step toward having no bodies, which a scope requires before it releases the lock. It
-   * first waits for the bodies that are already stopping, and then aborts the rest.
+   * What a release must wait for.
    *
-   * @return when to call this method again, or empty if no body is left
+   * @param next completes when {@link #stopBodies} should be called again
+   * @param isLong whether nested work is finishing, for which the scope's result must not wait
    */
-  Optional<Mono<Void>> stopBodies() {
+  record Stopping(Mono<Void> next, boolean isLong) {}
+
+  /**
+   * Takes one step toward having no bodies, which a scope requires before it releases the lock. It
+   * first waits for the bodies that are already stopping, then for nested work that is finishing,
+   * and then aborts the rest.
+   *
+   * @return empty if no body is left
+   */
+  Optional<Stopping> stopBodies() {
     return engine
         .lock()
         .call(
@@ -363,14 +430,17 @@ public final class LockHandle implements Lock, HoldListener {
               if (bodies.isEmpty()) {
                 return Optional.empty();
               }
-              if (!bodies.anyMatch(GuardedSubscriber::delaysRelease)) {
+              boolean isAnyStopping = bodies.anyMatch(GuardedSubscriber::delaysRelease);
+              boolean isLong =
+                  !isAnyStopping && bodies.anyMatch(GuardedSubscriber::postponesRelease);
+              if (!isAnyStopping && !isLong) {
                 List<GuardedSubscriber<?>> running = bodies.toList();
                 engine.lock().afterUnlock(() -> running.forEach(this::abortForRelease));
               }
               if (bodiesStopped == null) {
                 bodiesStopped = Sinks.empty();
               }
-              return Optional.of(bodiesStopped.asMono());
+              return Optional.of(new Stopping(bodiesStopped.asMono(), isLong));
             });
   }
 

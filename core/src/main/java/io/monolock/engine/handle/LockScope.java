@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.handle;
 
+import static java.util.Objects.requireNonNull;
+
 import io.monolock.Lock;
+import io.monolock.LockLostException;
+import io.monolock.LockLostException.Reason;
 import io.monolock.LockerClosedException;
 import io.monolock.engine.runtime.DirectFlux;
 import java.time.Duration;
@@ -10,6 +14,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -25,11 +30,7 @@ public final class LockScope {
   public static <T> Mono<T> mono(
       Mono<Lock> acquisition, Function<? super Lock, ? extends Publisher<T>> body) {
     return mono(
-        acquisition,
-        body,
-        LockScope::close,
-        (lock, error) -> close(lock),
-        LockScope::closeCancelled);
+        acquisition, body, LockScope::close, LockScope::closeFailed, LockScope::closeCancelled);
   }
 
   /** Implements {@link Lock#releaseAfter(Mono, Mono)}. */
@@ -41,11 +42,9 @@ public final class LockScope {
                   .doOnError(CancellationException.class, cancelled -> handle.onWorkCancelled())
                   .onErrorComplete()
                   .toFuture();
-          Mono<Void> lateClose =
-              Mono.fromFuture(workEnd, true)
-                  .then()
-                  .or(handle.<Void>keepAlive().onErrorComplete())
-                  .then(Mono.defer(() -> close(handle)));
+          Mono<Void> workOrLockEnd =
+              Mono.fromFuture(workEnd, true).then().or(handle.<Void>keepAlive().onErrorComplete());
+          Mono<Void> lateClose = workOrLockEnd.then(Mono.defer(() -> closeQuietly(handle)));
           return mono(
               Mono.just(handle),
               lock -> body,
@@ -54,11 +53,11 @@ public final class LockScope {
                   return close(lock);
                 }
                 handle.announceOwnRelease();
-                return lateClose;
+                return workOrLockEnd.then(Mono.defer(() -> close(lock)));
               },
               (lock, error) -> {
                 if (workEnd.isDone()) {
-                  return close(lock);
+                  return closeFailed(lock, error);
                 }
                 if (error instanceof LockerClosedException) {
                   handle.abortBodies(); // Unlike a loss, this leaves the lock valid.
@@ -86,38 +85,88 @@ public final class LockScope {
                 onComplete,
                 onError,
                 onCancel)
+            .onErrorMap(LossAtRelease::isCauseOf, LossAtRelease::unwrap)
             .singleOrEmpty());
   }
 
   public static <T> Flux<T> flux(
       Mono<Lock> acquisition, Function<? super Lock, ? extends Publisher<T>> body) {
     return Flux.usingWhen(
-        acquisition,
-        lock ->
-            new DirectFlux<T>(
-                subscriber -> GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
-        LockScope::close,
-        (lock, error) -> close(lock),
-        LockScope::closeCancelled);
+            acquisition,
+            lock ->
+                new DirectFlux<T>(
+                    subscriber ->
+                        GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
+            LockScope::close,
+            LockScope::closeFailed,
+            LockScope::closeCancelled)
+        .onErrorMap(LossAtRelease::isCauseOf, LossAtRelease::unwrap);
+  }
+
+  /** A loss that was already known has caused the error, or is attached to it. */
+  private static Mono<Void> closeFailed(Lock lock, Throwable error) {
+    return lock.isValid()
+        ? close(lock)
+            .doOnError(LossAtRelease.class, found -> error.addSuppressed(found.getCause()))
+            .onErrorComplete()
+        : closeQuietly(lock);
   }
 
   /** The cancellation reaches the body on another thread, but the caller may ask again at once. */
   private static Mono<Void> closeCancelled(Lock lock) {
     ((LockHandle) lock).announceRelease();
-    return close(lock);
+    return closeQuietly(lock);
   }
 
-  /** Releases the lock once the body and all work nested in it have stopped. Never fails. */
+  private static Mono<Void> closeQuietly(Lock lock) {
+    return close(lock).onErrorComplete();
+  }
+
+  /**
+   * Releases the lock once the body and all work nested in it have stopped. Fails only with {@link
+   * LossAtRelease}.
+   */
   private static Mono<Void> close(Lock lock) {
     LockHandle handle = (LockHandle) lock;
-    Optional<Mono<Void>> stopping = handle.stopBodies();
+    Optional<LockHandle.Stopping> stopping = handle.stopBodies();
     if (stopping.isPresent()) {
-      return stopping.get().then(Mono.defer(() -> close(handle)));
+      Mono<Void> rest = stopping.get().next().then(Mono.defer(() -> close(handle)));
+      return stopping.get().isLong()
+          ? Mono.fromRunnable(() -> rest.subscribe(null, loggedByLocker -> {}))
+          : rest;
     }
-    if (handle.lossUnlessReleased() != null) {
+    boolean wasValid = handle.isValid();
+    LockLostException loss = handle.lossUnlessReleased();
+    if (loss != null) {
       handle.releaseInBackground(); // The caller must learn of the loss without delay.
-      return Mono.empty();
+      // A deadline that has passed since the body ended does not affect its result.
+      return report(loss.reason() == Reason.TAKEN ? loss : null);
     }
-    return handle.release(RELEASE_TIMEOUT).then().onErrorComplete();
+    // A body that has released its own lock has received the result of that release.
+    return handle
+        .release(RELEASE_TIMEOUT)
+        .onErrorComplete()
+        .then(Mono.defer(() -> report(wasValid ? handle.lossAtRelease() : null)));
+  }
+
+  private static Mono<Void> report(@Nullable LockLostException loss) {
+    return loss == null ? Mono.empty() : Mono.error(new LossAtRelease(loss));
+  }
+
+  /** Carries a loss through {@code usingWhen}, which wraps the error of a cleanup. */
+  private static final class LossAtRelease extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    LossAtRelease(LockLostException loss) {
+      super(null, loss, false, false);
+    }
+
+    static boolean isCauseOf(Throwable error) {
+      return error.getCause() instanceof LossAtRelease;
+    }
+
+    static Throwable unwrap(Throwable error) {
+      return requireNonNull(requireNonNull(error.getCause()).getCause());
+    }
   }
 }

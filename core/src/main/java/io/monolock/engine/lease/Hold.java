@@ -57,6 +57,7 @@ public final class Hold implements KeyedSet.Element {
   private @Nullable Release release;
   private @Nullable String exposedToken;
   private long keptFor;
+  private volatile boolean wasGoneAtRelease;
   private boolean extended;
   private boolean inheritedKeys;
   private boolean releaseAnnounced;
@@ -70,7 +71,7 @@ public final class Hold implements KeyedSet.Element {
     this.loan = acquisition.context().getOrDefault(Loan.class, null);
     this.grantedAt = engine.now();
     this.confirmedAt = requestedAt;
-    this.deadline = deadline(requestedAt, acquisition.options().ttl());
+    this.deadline = deadline(requestedAt, acquisition.options().initialTtl());
   }
 
   /** Returns until when keys can be trusted that were requested at the given time. */
@@ -148,7 +149,24 @@ public final class Hold implements KeyedSet.Element {
                   return Optional.ofNullable(refreshFailed ? renewal : null)
                       .map(Renewal::lastError);
                 });
-    return new LockLostException(keys().asSet(), requireNonNull(endReason), cause.orElse(null));
+    return newLoss(requireNonNull(endReason), cause.orElse(null));
+  }
+
+  /**
+   * Returns the loss that the release of this valid hold has found so far, or null. Must not run
+   * under the engine lock.
+   */
+  public @Nullable LockLostException lossAtRelease() {
+    return wasGoneAtRelease ? newLoss(Reason.TAKEN, null) : null;
+  }
+
+  private LockLostException newLoss(Reason reason, @Nullable LockStoreException cause) {
+    LockLostException loss = new LockLostException(keys().asSet(), reason, cause);
+    return reason == Reason.TAKEN && engine.store().sharesNamespace()
+        ? loss.withHint(
+            "The store has no key prefix, so the body may have changed its own key. Set keyPrefix"
+                + " (monolock.key-prefix) to separate locks from application data.")
+        : loss;
   }
 
   /** Assembles the store call that reads the remaining TTL. Must not run under the engine lock. */
@@ -475,6 +493,13 @@ public final class Hold implements KeyedSet.Element {
       engine.observer().lost(id(), keys(), Reason.RELEASED);
     }
     end(Reason.RELEASED);
+  }
+
+  /** After the deadline, the keys may have expired while the release was in flight. */
+  void onReleaseFoundKeysGone() {
+    if (engine.now() < deadline) {
+      wasGoneAtRelease = true;
+    }
   }
 
   void onReleaseFinished(long startedAt, boolean wasOwned) {

@@ -13,7 +13,7 @@ public interface HoldListener {
   /**
    * Asks the handle to stop its work and release the hold.
    *
-   * @param force whether to cancel even a body with {@code finishOnCancel}
+   * @param force whether to cancel even a body that would survive a cancellation
    */
   void onLockerClosing(boolean force);
 }

@@ -297,7 +297,7 @@ public final class Lease {
   /** Submits an acquire or transfer command on behalf of an acquisition. */
   public void submitAttempt(LeaseCommand<Grant> command, Acquisition acquisition, long now) {
     lastAcquisition = acquisition;
-    recordExpiry(now, acquisition.options().ttl());
+    recordExpiry(now, acquisition.options().initialTtl());
     submit(command);
   }
 
@@ -358,7 +358,7 @@ public final class Lease {
   /** Starts a hold on keys that the store has confirmed as already owned by the token. */
   public Hold attach(Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
     grantTimes = new GrantTimes(requestedAt, engine.now(), Nanos.PAST, false);
-    recordExpiry(requestedAt, acquisition.options().ttl());
+    recordExpiry(requestedAt, acquisition.options().initialTtl());
     registry.add(this);
     return newHold(acquisition, fencingToken, requestedAt);
   }

@@ -30,7 +30,7 @@ final class RefreshGroup {
           options.fair(),
           options.weight(),
           hold.parts().size() > 1,
-          options.ttl().toNanos(),
+          options.initialTtl().toNanos(),
           dueAt);
     }
 

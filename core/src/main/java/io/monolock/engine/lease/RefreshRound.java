@@ -57,7 +57,7 @@ final class RefreshRound extends StoreCommand<Boolean> {
 
   void start() {
     if (!members.isEmpty()) {
-      startTimeout(Duration.ofNanos(RefreshPolicy.period(options.ttl().toNanos())));
+      startTimeout(Duration.ofNanos(RefreshPolicy.period(options.initialTtl().toNanos())));
       send();
     }
   }

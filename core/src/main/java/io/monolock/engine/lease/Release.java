@@ -156,6 +156,9 @@ public abstract sealed class Release permits KeyRelease, CompositeRelease, Inher
 
   void finish(Result result) {
     this.result = result;
+    if (hold != null && result.foundLoss()) {
+      hold.onReleaseFoundKeysGone();
+    }
     for (Callback callback : callbacks.toList()) {
       callbacks.remove(callback);
       result.reportTo(callback);

@@ -117,8 +117,9 @@ final class Renewal implements KeyedSet.Element {
     return lastError != null || inFlight ? Reason.UNREACHABLE : Reason.EXPIRED;
   }
 
+  /** Returns the lease duration that paces the refreshes. */
   private long ttlNanos() {
-    return hold.options().ttl().toNanos();
+    return hold.options().initialTtl().toNanos();
   }
 
   // Membership
@@ -157,7 +158,7 @@ final class Renewal implements KeyedSet.Element {
       retry(null); // The caller has attached to keys that its token is releasing.
     } else {
       Duration ttl = refreshTtl(round.requestedAt());
-      limitedByMaxHold = ttl.toNanos() < ttlNanos();
+      limitedByMaxHold = ttl.compareTo(hold.options().ttl()) < 0;
       inFlight = true;
       subscribed = false;
       outdated = false;
@@ -170,8 +171,11 @@ final class Renewal implements KeyedSet.Element {
 
   /** Returns the TTL for a refresh, shortened so that the lock does not outlive its limit. */
   private Duration refreshTtl(long now) {
+    if (!hold.isDelivered()) {
+      return hold.options().initialTtl();
+    }
     long remaining = (hasOwnLimit() ? ownLimit : hold.maxHoldEnd()) - now;
-    return remaining >= ttlNanos() || !hold.isDelivered()
+    return remaining >= hold.options().ttl().toNanos()
         ? hold.options().ttl()
         : Duration.ofMillis(Math.max(1, NANOSECONDS.toMillis(remaining)));
   }

@@ -34,7 +34,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   static void schedule(Lease lease, LockKeys keys, boolean afterMinimumHold) {
     LockOptions options = lease.lastAcquisition().options();
     sendAfter(DELAY, lease, keys);
-    sendAfter(options.ttl().dividedBy(2), lease, keys);
+    sendAfter(options.initialTtl().dividedBy(2), lease, keys);
     if (afterMinimumHold) {
       // This one deletes the keys, after which no extension can take effect.
       sendAfter(lease.remainingMinimumHold(keys), lease, keys);

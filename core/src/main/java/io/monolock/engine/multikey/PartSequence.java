@@ -295,7 +295,7 @@ public final class PartSequence {
     private final Hold whole;
 
     RenewCommand(Hold whole) {
-      super(whole.lease(), whole.keys(), whole.options().ttl(), whole.context());
+      super(whole.lease(), whole.keys(), whole.options().initialTtl(), whole.context());
       this.whole = whole;
     }
 

@@ -154,7 +154,7 @@ final class Attempt extends LeaseCommand<Grant> {
 
   /** Returns whether a grant that arrives now would already be past its deadline. */
   boolean isExpired() {
-    return engine.now() >= Hold.deadline(requestedAt, options().ttl());
+    return engine.now() >= Hold.deadline(requestedAt, options().initialTtl());
   }
 
   /**
@@ -238,12 +238,12 @@ final class Attempt extends LeaseCommand<Grant> {
   }
 
   StoreFailure ttlFailure() {
-    return Failures.noReplyWithin("ttl", options().ttl());
+    return Failures.noReplyWithin("ttl", options().initialTtl());
   }
 
   @Override
   protected Duration gracePeriod() {
-    return options().ttl();
+    return options().initialTtl();
   }
 
   /**
@@ -265,12 +265,13 @@ final class Attempt extends LeaseCommand<Grant> {
     LockOptions options = options();
     if (parked) {
       return store
-          .park(keys(), token, options.metadata(), options.ttl(), options.fenced())
+          .park(keys(), token, options.metadata(), options.initialTtl(), options.fenced())
           .defaultIfEmpty(NOT_PARKED);
     }
     return turn == null
-        ? store.acquire(keys(), token, options.metadata(), options.ttl(), options.fenced())
-        : store.acquire(keys(), token, options.metadata(), options.ttl(), options.fenced(), turn);
+        ? store.acquire(keys(), token, options.metadata(), options.initialTtl(), options.fenced())
+        : store.acquire(
+            keys(), token, options.metadata(), options.initialTtl(), options.fenced(), turn);
   }
 
   /** Splits the response of a transfer between the release and this attempt. */
@@ -295,9 +296,10 @@ final class Attempt extends LeaseCommand<Grant> {
     String to = lease().token();
     LockOptions options = options();
     return turn == null
-        ? store.transfer(keys(), from, to, options.metadata(), options.ttl(), options.fenced())
+        ? store.transfer(
+            keys(), from, to, options.metadata(), options.initialTtl(), options.fenced())
         : store.transfer(
-            keys(), from, to, options.metadata(), options.ttl(), options.fenced(), turn);
+            keys(), from, to, options.metadata(), options.initialTtl(), options.fenced(), turn);
   }
 
   @Override

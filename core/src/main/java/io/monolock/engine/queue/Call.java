@@ -15,6 +15,7 @@ import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
+import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
@@ -154,7 +155,7 @@ final class Call implements Subscription, PartSequence.Caller {
     long limit = options.waitForStore().toNanos();
     if (!options.holdAtLeast().isZero()) {
       // Another instance's key lasts this long. The other half allows for clock skew.
-      long keyLifetime = Math.min(options.holdAtLeast().toNanos(), options.ttl().toNanos());
+      long keyLifetime = Math.min(options.holdAtLeast().toNanos(), options.initialTtl().toNanos());
       limit = Math.min(limit, keyLifetime / 2);
     }
     return Nanos.sum(startedAt, limit);
@@ -251,7 +252,7 @@ final class Call implements Subscription, PartSequence.Caller {
     hold = granted;
     engine.dispatch(
         callbacks,
-        () -> engine.lock().call(this::takeHandle).ifPresent(handle -> emit(handle, granted)));
+        () -> engine.lock().call(this::takeHandle).ifPresent(handle -> handOut(handle, granted)));
   }
 
   private Optional<Lock> takeHandle() {
@@ -273,6 +274,16 @@ final class Call implements Subscription, PartSequence.Caller {
     queues.onCallEnded(this);
     engine.observer().acquired(id(), keys(), waited(), attempts);
     return Optional.of(handleFactory.apply(granted));
+  }
+
+  /** Runs without the engine lock. */
+  private void handOut(Lock handle, Hold granted) {
+    LockedRequest request = LockedRequest.of(acquisition.context());
+    if (request == null) {
+      emit(handle, granted);
+    } else {
+      request.deliver(() -> emit(handle, granted), callbacks);
+    }
   }
 
   /** Runs without the engine lock. */

@@ -26,7 +26,7 @@ final class Compatibility {
   /** Returns whether both requests would write the same data to the store. */
   static boolean isInterchangeable(LockOptions a, LockOptions b) {
     return mayShareLease(a, b)
-        && a.ttl().equals(b.ttl())
+        && a.initialTtl().equals(b.initialTtl())
         && a.metadata().equals(b.metadata())
         && a.fenced() == b.fenced();
   }

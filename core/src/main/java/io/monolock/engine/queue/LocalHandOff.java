@@ -45,7 +45,7 @@ final class LocalHandOff {
    * @param untilExpiry the longest time for which the store may still keep the keys
    */
   static boolean isAsGoodAsNew(LockOptions options, long age, long untilExpiry) {
-    long ttl = Nanos.of(options.ttl());
+    long ttl = Nanos.of(options.initialTtl());
     return !options.fenced()
         && !options.shared()
         && age <= Math.min(ttl / 100, MAX_GRANT_AGE)

@@ -236,7 +236,7 @@ final class Place {
       Attempt attempt = new Attempt(this, nextLease(), Plan.PLAIN, true, null);
       parked = attempt;
       schedule.onParked();
-      attempt.start(attempt.options().ttl());
+      attempt.start(attempt.options().initialTtl());
     }
   }
 
@@ -310,7 +310,7 @@ final class Place {
         && queue.strategyOf(waiter).mayPark(attempt.options(), refusal)
         && attempt.keys().size() == 1
         && !attempt.waiter().isBoundToToken()
-        && attempt.options().ttl().compareTo(MIN_TTL_TO_PARK) >= 0
+        && attempt.options().initialTtl().compareTo(MIN_TTL_TO_PARK) >= 0
         && queue.engine().commandTimeout().compareTo(MIN_COMMAND_TIMEOUT_TO_PARK) >= 0;
   }
 

@@ -372,7 +372,7 @@ final class WaitQueue implements OverlappingQueue {
   void startAttempt(Place place, @Nullable LeaseCommand<Boolean> source) {
     // The store replaces a silent connection only after a full command timeout.
     Duration timeout =
-        mayRepeatUnanswered() ? engine.commandTimeout() : place.waiter().options().ttl();
+        mayRepeatUnanswered() ? engine.commandTimeout() : place.waiter().options().initialTtl();
     places.attempt(place, source, timeout);
   }
 
@@ -530,7 +530,7 @@ final class WaitQueue implements OverlappingQueue {
     refusal = null;
     movedAt = engine.now();
     if (handOff.onServed(waiter, lease, passedOn)) {
-      onBusy(waiter.options().ttl(), ownLeases.mark());
+      onBusy(waiter.options().initialTtl(), ownLeases.mark());
     }
   }
 

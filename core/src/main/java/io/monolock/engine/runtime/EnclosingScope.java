@@ -2,6 +2,7 @@
 package io.monolock.engine.runtime;
 
 import io.monolock.LockNotAcquiredException;
+import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.util.Collections;
@@ -10,10 +11,10 @@ import java.util.Set;
 import java.util.function.Predicate;
 import reactor.util.context.ContextView;
 
-/** A running scope, as the acquisitions in its body find it in their context. */
-public interface EnclosingScope {
+/** A running body, as the acquisitions in it find it in their context. */
+public interface EnclosingScope extends EnclosingLocks {
 
-  /** Returns the keys that this scope and the scopes around it hold in the selected stores. */
+  /** Returns the keys that the scopes around this body hold in the selected stores. */
   Set<String> heldKeys(Predicate<LockStore> stores);
 
   /** Returns whether a scope around a call holds one of the keys in an equal store. */
@@ -22,8 +23,9 @@ public interface EnclosingScope {
   }
 
   private static Set<String> keysAround(ContextView call, Predicate<LockStore> stores) {
-    EnclosingScope scope = call.getOrDefault(EnclosingScope.class, null);
-    return scope == null ? Set.of() : scope.heldKeys(stores);
+    return EnclosingLocks.of(call) instanceof EnclosingScope scope
+        ? scope.heldKeys(stores)
+        : Set.of();
   }
 
   /** Adds the keys that a waiter holds itself to its timeout, as they may be the cause. */

@@ -3,9 +3,12 @@ package io.monolock.engine.runtime;
 
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
+import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
@@ -21,6 +24,7 @@ public final class EngineContext {
 
   private final EngineLock lock = new EngineLock();
   private final Trampoline storeCalls = new Trampoline();
+  private final Set<LockedRequest> requests = ConcurrentHashMap.newKeySet();
   private final LockStore store;
   private final Duration commandTimeout;
   private final TimerWheel timers;
@@ -92,6 +96,11 @@ public final class EngineContext {
 
   public Warnings warnings() {
     return warnings;
+  }
+
+  /** Returns the running requests that have taken a lock for a single result. Thread-safe. */
+  public Set<LockedRequest> requests() {
+    return requests;
   }
 
   /** Returns the time of the locker's timer in nanoseconds, the unit of all times in the engine. */

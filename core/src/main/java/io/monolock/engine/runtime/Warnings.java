@@ -78,9 +78,10 @@ public final class Warnings {
 
   public void drainTimedOut(Collection<String> keys, Duration timeout) {
     warnOnce(
-        "The work under lock {} is still running after the close timeout of {} ms. Shutdown"
-            + " continues, and may close the clients that it uses. Raise closeTimeout"
-            + " (monolock.close-timeout) above the duration of that work.",
+        "The work under lock {} is still running after {} ms. Shutdown"
+            + " continues, and may close the clients that it uses. Raise closeTimeout above the"
+            + " duration of that work. With Spring Boot, raise"
+            + " spring.lifecycle.timeout-per-shutdown-phase, and monolock.close-timeout if it is set.",
         LockKeys.shown(keys),
         timeout.toMillis());
   }

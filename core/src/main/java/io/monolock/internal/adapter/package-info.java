@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/** What the engine offers only to the Reactor adapter. Internal API. */
+/** What the engine shares only with the adapters and the starter. Internal API. */
 @NullMarked
 package io.monolock.internal.adapter;
 

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.internal.adapter;
+
+import io.monolock.store.LockKeys;
+import java.time.Duration;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+import reactor.util.context.Context;
+import reactor.util.context.ContextView;
+
+/**
+ * A server request that its client's disconnect does not stop once it has taken a lock for a single
+ * result. The engine finds it in the context of each acquisition. Thread-safe.
+ *
+ * <p>The protection outlasts the lock, because the request may still have to commit or take further
+ * locks. A stream has no end to wait for, so a request that streams is protected only while it
+ * holds a lock for a single result.
+ */
+public final class LockedRequest {
+
+  private enum Purpose {
+    STREAM
+  }
+
+  private final Finisher finisher;
+  private final BooleanSupplier isResponseStreamed;
+
+  // The locks that are held. Their events can arrive out of order, which counting tolerates.
+  private final AtomicInteger singleResults = new AtomicInteger();
+  private final AtomicInteger streams = new AtomicInteger();
+
+  private volatile boolean hasStreamedResponse;
+  private volatile Set<String> keys = Set.of();
+
+  private LockedRequest(BooleanSupplier isResponseStreamed) {
+    this.isResponseStreamed = isResponseStreamed;
+    this.finisher =
+        new Finisher(
+            () -> "The request that locked " + LockKeys.shown(keys),
+            Finisher.Enclosing.KEPT,
+            () -> singleResults.get() > 0 || (streams.get() <= 0 && !hasStreamedResponse));
+  }
+
+  /**
+   * Runs a handler as a request, and takes its subscriber's cancellation for a disconnect.
+   *
+   * @param isResponseStreamed whether the server knows that the response is a stream
+   */
+  public static <T> Mono<T> run(Mono<T> handler, BooleanSupplier isResponseStreamed) {
+    return Mono.defer(
+        () -> {
+          LockedRequest request = new LockedRequest(isResponseStreamed);
+          return request
+              .finisher
+              .around(handler.contextWrite(context -> context.put(LockedRequest.class, request)))
+              .doOnCancel(request::checkResponse);
+        });
+  }
+
+  /** Returns the request to which a subscriber belongs. */
+  public static @Nullable LockedRequest of(ContextView context) {
+    return context.getOrDefault(LockedRequest.class, null);
+  }
+
+  /** Marks the context of an acquisition whose lock is for a stream or other endless work. */
+  public static Context forStream(Context acquisition) {
+    return of(acquisition) == null ? acquisition : acquisition.put(Purpose.STREAM, true);
+  }
+
+  public static boolean isForStream(ContextView acquisition) {
+    return acquisition.hasKey(Purpose.STREAM);
+  }
+
+  /** Protects the request for a lock that it is about to receive for a single result. */
+  public void protect(Set<String> lockKeys, Duration ttl, Scheduler scheduler) {
+    keys = lockKeys;
+    finisher.start(ttl, scheduler);
+  }
+
+  /** Adds to the numbers of held locks. */
+  public void count(int forSingleResults, int forStreams) {
+    singleResults.addAndGet(forSingleResults);
+    streams.addAndGet(forStreams);
+    finisher.onConditionChanged();
+  }
+
+  /** After a disconnect, the server may have recycled the response. */
+  private void checkResponse() {
+    if (finisher.isAttached() && isResponseStreamed.getAsBoolean()) {
+      hasStreamedResponse = true;
+    }
+  }
+
+  /**
+   * Delivers a lock at once, unless the request's cancellation is in flight. Work that started then
+   * would be cut off.
+   */
+  public void deliver(Runnable delivery, Executor later) {
+    CompletableFuture<?> cancellation = finisher.cancellationInFlight();
+    if (cancellation == null) {
+      delivery.run();
+    } else {
+      var unused = cancellation.thenRunAsync(delivery, later);
+    }
+  }
+
+  /** Keeps this request in a set until it has ended. */
+  public void addTo(Set<LockedRequest> running) {
+    if (running.add(this)) {
+      finisher.disposeAtEnd(() -> running.remove(this));
+    }
+  }
+
+  /** Returns whether the request is running, and would continue after a disconnect. */
+  public boolean isProtected() {
+    checkResponse();
+    return finisher.isProtecting();
+  }
+
+  /** Returns the keys of the latest lock for a single result. */
+  public Set<String> keys() {
+    return keys;
+  }
+}
