@@ -12,9 +12,9 @@ import org.springframework.aot.hint.annotation.Reflective;
  * Runs a bean method under a distributed lock.
  *
  * <pre>{@code
- * @Locked(keys = "'order:' + #id", waitAtMost = "2s", finishOnCancel = true)
+ * @Locked(keys = "'order:' + #id", waitAtMost = "2s")
  * Mono<Receipt> pay(long id) {
- *   return payments.chargeIfUnpaid(id).timeout(Duration.ofSeconds(30));
+ *   return payments.chargeIfUnpaid(id);
  * }
  * }</pre>
  *
@@ -33,15 +33,16 @@ import org.springframework.aot.hint.annotation.Reflective;
  *       io.monolock.blocking.BlockingLock#current} provides the handle.
  * </ul>
  *
- * <p>Cancelling an asynchronous call cancels its work and releases the lock, once a reactive commit
- * in flight has ended. A {@code suspend} function keeps the lock until it has ended, and so does a
- * method that has not yet returned its future. Other work that ignores the cancellation needs
- * {@link #finishOnCancel}.
+ * <p>An asynchronous method with a single result usually {@linkplain #finishOnCancel finishes}
+ * under its lock if its caller cancels. Where it is cancelled, the lock is released once a reactive
+ * commit in flight has ended. A {@code suspend} function keeps the lock until it has ended, and so
+ * does a method that has not yet returned its future.
  *
  * <p>The lock encloses a {@code @Transactional} transaction of the same method, so the commit
  * precedes the release. A lock that is taken inside the caller's transaction is {@linkplain
  * #holdUntilCommit held until that transaction completes}. A transaction rolls back if its lock is
- * known to be lost before the commit.
+ * known to be lost before the commit. If only the release finds the loss, the call that started the
+ * transaction fails after the commit.
  *
  * <p>The lock advice has the order {@code Ordered.LOWEST_PRECEDENCE - 1000}. With a lower order in
  * {@code EnableTransactionManagement}, the method's transaction begins first and counts as the
@@ -232,8 +233,8 @@ public @interface Locked {
    * or the rules for transactions. It runs on the kind of thread and with the thread-local values
    * that the method would have had, and its exception reaches the caller unwrapped. After a wait
    * for another call in the same reactive transaction, neither the method nor its fallback can rely
-   * on the locker's scheduler. {@link #finishOnCancel} also covers a fallback that has started, but
-   * neither {@link #maxHold} nor the wait at shutdown applies to it.
+   * on the locker's scheduler. The rules of {@link #finishOnCancel} also cover a fallback that has
+   * started, but neither {@link #maxHold} nor the wait at shutdown applies to it.
    *
    * <p><b>The fallback runs without the lock, while another process may hold the key.</b> The
    * method's argument validation and Spring Security's interceptors apply to it, but its result is
@@ -250,7 +251,7 @@ public @interface Locked {
   String fallback() default "";
 
   /**
-   * Sets the time after the grant beyond which the lock is not refreshed.
+   * Sets the time after the grant at which a refreshed lock ends, even if the TTL is longer.
    *
    * @return a duration, or empty for the locker's default
    */
@@ -290,15 +291,30 @@ public @interface Locked {
   boolean[] fenced() default {};
 
   /**
-   * Lets cancelled work run to completion under the lock. Blocking methods always do. Give such
-   * work a timeout inside the method, or it keeps the lock until {@link #maxHold} if it hangs.
+   * Sets whether cancelled work runs to completion under the lock. Blocking methods always do.
+   * Unless this attribute or the locker's default is set, the first matching rule applies:
    *
-   * <p>With R2DBC, set this on the method that starts the transaction. On a method inside a
-   * cancelled caller's transaction, it lets the remaining statements run without a transaction.
+   * <ol>
+   *   <li>A call inside a caller's reactive transaction is cancelled, because its remaining
+   *       statements would run after the rollback.
+   *   <li>A {@code Transactional} method that starts a writable R2DBC transaction finishes. The
+   *       locks around it wait for it, and the loss of one cancels it.
+   *   <li>A {@code Flux}, a {@link #shared} lock and a call inside another lock are cancelled. A
+   *       method that returns a future has no context in which to see an asynchronous caller's lock
+   *       or transaction.
+   *   <li>Any other method finishes.
+   * </ol>
    *
-   * <p>Without this attribute, a cancelled call keeps its lock for a reactive commit only within
-   * these limits. The transaction manager must be a {@code ConfigurableTransactionManager} bean of
-   * the same context.
+   * <p>By default, a method has one TTL from the cancellation or the client's disconnect to finish.
+   * It is then cancelled, with a warning. With {@code true}, it finishes in all cases and without
+   * that limit, so give it a timeout of its own, or it keeps the lock until {@link #maxHold} if it
+   * hangs. Inside a cancelled caller's transaction, its remaining statements then run without a
+   * transaction. With {@code false}, it follows every cancellation, but a WebFlux request still
+   * outlasts a disconnect.
+   *
+   * <p>A method that is cancelled keeps its lock for a reactive commit only within these limits.
+   * The transaction manager must be a {@code ConfigurableTransactionManager} bean of the same
+   * context.
    *
    * <ul>
    *   <li>The call waits up to 30 seconds for a transaction that starts with the method. That
@@ -310,8 +326,8 @@ public @interface Locked {
    *       holder's update.
    * </ul>
    *
-   * <p>Without this attribute, the lock of a cancelled call does not reliably cover a statement
-   * outside a transaction, or a later transaction of the call that is still preparing its commit.
+   * <p>The lock of a method that is cancelled does not reliably cover a statement outside a
+   * transaction, or a later transaction of the call that is still preparing its commit.
    *
    * @return one value, or none for the locker's default
    */
@@ -362,13 +378,14 @@ public @interface Locked {
   boolean[] fair() default {};
 
   /**
-   * Interrupts a blocking method when its lock is lost. Other methods are cancelled instead, and
-   * setting this on them fails at startup.
+   * Sets whether a blocking method is interrupted when its lock is lost, or is given up by a
+   * closing locker. An interrupt closes NIO channels and some JDBC connections. Other methods are
+   * cancelled instead, and ignore this attribute.
    *
    * @return whether to interrupt the thread that runs the method
    * @see io.monolock.blocking.BlockingLocker#interruptOnLoss
    */
-  boolean interruptOnLoss() default false;
+  boolean interruptOnLoss() default true;
 
   /**
    * Keeps the lock until the caller's transaction completes, so that the next holder sees its

@@ -22,20 +22,24 @@ import reactor.util.retry.RetryBackoffSpec;
  * @param waitForStore Maximum time for which a single attempt waits for an unavailable store.
  * @param retry Backoff between acquisition attempts.
  * @param autoRefresh Whether to refresh a lock while its body runs.
- * @param maxHold Maximum total time for which refreshes keep a lock.
+ * @param maxHold Maximum time for which a refreshed lock is held. A value below the TTL shortens
+ *     the first lease. Unless this is set, refreshes end after 24 hours.
  * @param fenced Whether to issue fencing tokens. Adds a counter in Redis for each key, which
  *     expires after 24 hours without use.
  * @param metadata Text stored with each lock to identify its holder. Defaults to the application
  *     and host name. An empty value stores none.
  * @param holdAtLeast Minimum time for which keys stay locked, measured from the acquisition.
  * @param finishOnCancel Whether a cancelled body runs to completion before the lock is released.
+ *     Unless this is set, futures and most Locked methods continue for up to one TTL.
  * @param holdUntilCommit Whether a Locked method that is called inside a transaction keeps its lock
  *     until that transaction completes. Unless this is set, a method that is neither transactional
  *     nor shared holds its lock less strictly.
  * @param fair Whether to grant exclusive locks in FIFO order across instances.
  * @param commandTimeout Timeout for one call to the store.
  * @param closeTimeout Maximum time that shutdown waits for running bodies and releases. It applies
- *     twice: before clients are stopped, and when the locker closes.
+ *     twice: before clients are stopped, and when the locker closes. Unless this is set, the first
+ *     wait ends just before spring.lifecycle.timeout-per-shutdown-phase, and the second after 5
+ *     seconds.
  * @param turn Maximum time for which this instance hands a lock between its own callers before
  *     yielding to other instances. Zero releases the lock after every caller.
  * @param approximatePermitOrder Whether busy semaphores trade FIFO order across instances for
@@ -56,15 +60,15 @@ record MonolockProperties(
     @DefaultValue("0s") Duration waitForStore,
     @DefaultValue Retry retry,
     @DefaultValue("true") boolean autoRefresh,
-    @DefaultValue("24h") Duration maxHold,
+    @Nullable Duration maxHold,
     @DefaultValue("false") boolean fenced,
     @Nullable String metadata,
     @DefaultValue("0s") Duration holdAtLeast,
-    @DefaultValue("false") boolean finishOnCancel,
+    @Nullable Boolean finishOnCancel,
     @Nullable Boolean holdUntilCommit,
     @DefaultValue("false") boolean fair,
     @DefaultValue("2s") Duration commandTimeout,
-    @DefaultValue("5s") Duration closeTimeout,
+    @Nullable Duration closeTimeout,
     @DefaultValue("100ms") Duration turn,
     @DefaultValue("false") boolean approximatePermitOrder,
     @DefaultValue("250000") int maxWaiters,
@@ -122,13 +126,13 @@ record MonolockProperties(
             .retry(retry.spec())
             .autoRefresh(autoRefresh)
             .fenced(fenced)
-            .finishOnCancel(finishOnCancel)
             .fair(fair);
     String holder = metadata != null ? metadata : InstanceName.of(environment);
-    LockOptions described = set("metadata", holder, simple::metadata);
+    LockOptions finishing = finishOnCancel == null ? simple : simple.finishOnCancel(finishOnCancel);
+    LockOptions described = set("metadata", holder, finishing::metadata);
     LockOptions waiting = set("wait-at-most", waitAtMost, described::waitAtMost);
     LockOptions retried = set("wait-for-store", waitForStore, waiting::waitForStore);
-    LockOptions held = set("max-hold", maxHold, retried::maxHold);
+    LockOptions held = maxHold == null ? retried : set("max-hold", maxHold, retried::maxHold);
     return set("hold-at-least", holdAtLeast, held::holdAtLeast);
   }
 
@@ -147,7 +151,9 @@ record MonolockProperties(
   void applyTo(ReactiveLocker.Builder builder, Environment environment) {
     ReactiveLocker.Builder unused = builder.defaults(options(environment));
     set("command-timeout", commandTimeout, builder::commandTimeout);
-    set("close-timeout", closeTimeout, builder::closeTimeout);
+    if (closeTimeout != null) {
+      set("close-timeout", closeTimeout, builder::closeTimeout);
+    }
     set("turn", turn, builder::turn);
     set("approximate-permit-order", approximatePermitOrder, builder::approximatePermitOrder);
     set("max-waiters", maxWaiters, builder::maxWaiters);

@@ -24,7 +24,6 @@ final class DeclarationChecks {
   private final ConfigurableListableBeanFactory beans;
   private final LockedMethods methods;
   private final @Nullable Transactions transactions;
-  private final UnsafeDeclarations unsafe;
   private final FallbackWarnings fallbacks;
   private final Set<LockedMethod> checked = ConcurrentHashMap.newKeySet();
   private final Set<Class<?>> visitedClasses = ConcurrentHashMap.newKeySet();
@@ -33,12 +32,10 @@ final class DeclarationChecks {
   DeclarationChecks(
       ConfigurableListableBeanFactory beans,
       LockedMethods methods,
-      @Nullable Transactions transactions,
-      UnsafeDeclarations unsafe) {
+      @Nullable Transactions transactions) {
     this.beans = beans;
     this.methods = methods;
     this.transactions = transactions;
-    this.unsafe = unsafe;
     this.fallbacks = new FallbackWarnings(beans);
   }
 
@@ -104,7 +101,7 @@ final class DeclarationChecks {
           method.options(LockSettings.ANY_DEFAULTS, 1),
           method.result().blocks());
     }
-    unsafe.warnAbout(method);
+    UnsafeDeclarations.warnAbout(method);
     FallbackWarnings.warnAboutTransactions(method);
   }
 }

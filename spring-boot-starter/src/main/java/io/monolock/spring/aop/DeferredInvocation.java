@@ -4,6 +4,7 @@ package io.monolock.spring.aop;
 import io.monolock.spring.aop.context.AopInternals;
 import io.monolock.spring.aop.context.AutomaticPropagation;
 import io.monolock.spring.aop.context.ThreadState;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -29,10 +30,11 @@ final class DeferredInvocation {
 
   private final MethodInvocation invocation;
   private final ThreadState caller = ThreadState.capture(Context.empty());
-  private final Function<MethodInvocation, LockedCall> calls;
+  private final BiFunction<MethodInvocation, ContextView, LockedCall> calls;
 
   /** Captures the state of the calling thread. */
-  DeferredInvocation(MethodInvocation invocation, Function<MethodInvocation, LockedCall> calls) {
+  DeferredInvocation(
+      MethodInvocation invocation, BiFunction<MethodInvocation, ContextView, LockedCall> calls) {
     this.invocation = AopInternals.copy(invocation);
     this.calls = calls;
   }
@@ -58,7 +60,8 @@ final class DeferredInvocation {
     try (var ignored = state.bind()) {
       return calls.apply(
           new RedirectedInvocation(
-              original, rest -> subscribedWith(subscriber, proceed(rest, state))));
+              original, rest -> subscribedWith(subscriber, proceed(rest, state))),
+          context);
     }
   }
 

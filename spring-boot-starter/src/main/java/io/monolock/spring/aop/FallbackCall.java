@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Function;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -10,12 +9,11 @@ import org.slf4j.LoggerFactory;
 import reactor.core.publisher.BaseSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.FluxSink;
-import reactor.core.scheduler.Schedulers;
 import reactor.util.context.Context;
 
 /**
- * Does for an asynchronous fallback what the lock's scope does for the method: it applies {@code
- * finishOnCancel}, and signals the errors that Reactor treats as fatal.
+ * Does for an asynchronous fallback what the lock's scope does for the method: it signals the
+ * errors that Reactor treats as fatal, and logs one that comes after a cancellation.
  */
 final class FallbackCall extends BaseSubscriber<Object> {
 
@@ -29,7 +27,7 @@ final class FallbackCall extends BaseSubscriber<Object> {
     this.caller = caller;
   }
 
-  static Publisher<Object> run(LockedCall call, Function<LockedCall, Publisher<Object>> start) {
+  static Flux<Object> run(LockedCall call, Function<LockedCall, Publisher<Object>> start) {
     return Flux.create(
         caller -> {
           try {
@@ -49,17 +47,8 @@ final class FallbackCall extends BaseSubscriber<Object> {
 
   @Override
   protected void hookOnSubscribe(Subscription subscription) {
-    caller.onCancel(call.options().finishOnCancel() ? this::finish : this::cancel);
+    caller.onCancel(this::cancel);
     caller.onRequest(this::request);
-  }
-
-  /** Keeps the remaining work off the cancelling thread, which may be an event loop. */
-  private void finish() {
-    try {
-      Schedulers.boundedElastic().schedule(this::requestUnbounded);
-    } catch (RejectedExecutionException e) {
-      requestUnbounded();
-    }
   }
 
   @Override

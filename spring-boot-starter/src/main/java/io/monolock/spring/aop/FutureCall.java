@@ -48,7 +48,9 @@ final class FutureCall {
 
   private Mono<Object> scope(Lock lock) {
     Mono<Object> body =
-        Mono.create(this::schedule).contextWrite(CurrentLock.with(call.locker(), lock));
+        call.cancellation()
+            .protect(Mono.create(this::schedule))
+            .contextWrite(CurrentLock.with(call.locker(), lock));
     return lock.releaseAfter(body, returned.asMono())
         .doFinally(
             signal -> {

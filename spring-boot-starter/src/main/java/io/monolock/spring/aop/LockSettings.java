@@ -23,18 +23,15 @@ final class LockSettings {
 
   private final List<UnaryOperator<LockOptions>> settings;
   private final boolean asksForFencing;
-  private final boolean setsFinishOnCancel;
   private final @Nullable Boolean holdUntilCommit;
 
   private LockSettings(
       List<UnaryOperator<LockOptions>> settings,
       boolean asksForFencing,
-      boolean setsFinishOnCancel,
       @Nullable Boolean holdUntilCommit) {
     this.holdUntilCommit = holdUntilCommit;
     this.settings = List.copyOf(settings);
     this.asksForFencing = asksForFencing;
-    this.setsFinishOnCancel = setsFinishOnCancel;
   }
 
   /**
@@ -51,10 +48,6 @@ final class LockSettings {
     return asksForFencing || !options.fenced() || canBeFenced(options, keys)
         ? options
         : options.fenced(false);
-  }
-
-  boolean setsFinishOnCancel() {
-    return setsFinishOnCancel;
   }
 
   @Nullable Boolean holdUntilCommit() {
@@ -92,7 +85,6 @@ final class LockSettings {
         new LockSettings(
             parser.settings,
             locked.getBooleanArray("fenced").length == 1,
-            locked.getBooleanArray("finishOnCancel").length == 1,
             parser.flag("holdUntilCommit"));
     // Invalid options must fail at startup. Each expression yields at least one key.
     int keys = Math.max(1, locked.getStringArray("keys").length);

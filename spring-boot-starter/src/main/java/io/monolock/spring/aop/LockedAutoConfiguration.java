@@ -22,7 +22,6 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationContextAware;
 import org.springframework.context.annotation.Bean;
@@ -105,16 +104,11 @@ public final class LockedAutoConfiguration {
       AttributeResolver attributes = new AttributeResolver(beans, context.getEnvironment());
       LockedMethods methods = new LockedMethods(new LockedMethod.Reader(beans, attributes));
       Transactions transactions = transactionsOf(beans);
-      boolean setsFinishOnCancel =
-          Binder.get(context.getEnvironment())
-              .bind("monolock.finish-on-cancel", String.class)
-              .isBound();
-      var unsafe = new UnsafeDeclarations(methods, transactions, setsFinishOnCancel);
       return new LockedAdvisor(
           methods,
           beans.getBeanProvider(SkipObserver.class),
           transactions,
-          new DeclarationChecks(beans, methods, transactions, unsafe));
+          new DeclarationChecks(beans, methods, transactions));
     }
   }
 

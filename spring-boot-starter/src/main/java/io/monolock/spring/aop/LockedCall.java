@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
+import java.util.function.Function;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -23,6 +24,8 @@ final class LockedCall {
   private final Collection<String> keys;
   private final LockOptions options;
 
+  private final Cancellation cancellation;
+
   /** What this call runs in place of the method. */
   private final @Nullable Fallback fallback;
 
@@ -30,7 +33,11 @@ final class LockedCall {
   private volatile boolean begun;
 
   /** Evaluates the keys. */
-  LockedCall(LockedMethod method, MethodInvocation invocation, ReactiveLocker locker) {
+  LockedCall(
+      LockedMethod method,
+      MethodInvocation invocation,
+      ReactiveLocker locker,
+      Function<LockOptions, Cancellation> cancellation) {
     this.method = method;
     this.invocation = invocation;
     this.fallback = null;
@@ -38,6 +45,7 @@ final class LockedCall {
     this.keys = method.keys(invocation);
     LockOptions declared = method.options(locker.defaults(), keys.size());
     this.options = method.result().blocks() ? declared.finishOnCancel(true) : declared;
+    this.cancellation = cancellation.apply(options);
   }
 
   private LockedCall(LockedCall original, Fallback fallback, Throwable error) {
@@ -50,6 +58,11 @@ final class LockedCall {
     this.locker = original.locker;
     this.keys = original.keys;
     this.options = original.options;
+    this.cancellation = original.cancellation;
+  }
+
+  Cancellation cancellation() {
+    return cancellation;
   }
 
   LockedMethod method() {

@@ -2,6 +2,7 @@
 package io.monolock.spring.aop;
 
 import io.monolock.LockException;
+import io.monolock.LockOptions;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
 import io.monolock.reactor.internal.ThreadBinding;
@@ -58,7 +59,8 @@ final class LockedInterceptor implements MethodInterceptor {
     }
     checks.beforeCall(method, invocation);
     return switch (method.result()) {
-      case BLOCKING, ASYNC_FUTURE -> blocking(newCall(method, invocation));
+      case BLOCKING, ASYNC_FUTURE ->
+          blocking(newCall(method, invocation, options -> Cancellation.FOLLOWS));
       case FLUX -> defer(method, invocation).flux(this::many);
       case MONO -> defer(method, invocation).mono(this::one);
       case SUSPENDED ->
@@ -86,11 +88,20 @@ final class LockedInterceptor implements MethodInterceptor {
   }
 
   private DeferredInvocation defer(LockedMethod method, MethodInvocation invocation) {
-    return new DeferredInvocation(invocation, resumed -> newCall(method, resumed));
+    return new DeferredInvocation(
+        invocation,
+        (resumed, subscriber) ->
+            newCall(
+                method,
+                resumed,
+                options -> Cancellation.of(method, options, subscriber, transactions)));
   }
 
-  private LockedCall newCall(LockedMethod method, MethodInvocation invocation) {
-    return new LockedCall(method, invocation, methods.lockerOf(method));
+  private LockedCall newCall(
+      LockedMethod method,
+      MethodInvocation invocation,
+      Function<LockOptions, Cancellation> cancellation) {
+    return new LockedCall(method, invocation, methods.lockerOf(method), cancellation);
   }
 
   private Mono<Object> suspended(
@@ -108,22 +119,31 @@ final class LockedInterceptor implements MethodInterceptor {
             call ->
                 new SuspendCall(call, proceed, transactions)
                     .run(work -> lockOne(call, work))
-                    .onErrorResume(error -> Mono.fromDirect(recover(call, error, inCoroutine))));
+                    .as(locked -> withRecovery(call, locked, inCoroutine)));
   }
 
   private Mono<Object> one(LockedCall call) {
-    return lockOne(call, Mono.defer(() -> Mono.from(call.proceed())))
-        .onErrorResume(error -> Mono.fromDirect(recover(call, error, LockedCall::proceed)));
+    Mono<Object> locked = lockOne(call, Mono.defer(() -> Mono.from(call.proceed())));
+    return withRecovery(call, locked, LockedCall::proceed);
   }
 
   private Mono<Object> lockOne(LockedCall call, Mono<Object> work) {
-    return Mono.deferContextual(context -> Mono.from(lock(call, context, work)));
+    Mono<Object> protectedWork = call.cancellation().protect(work);
+    return Mono.deferContextual(context -> Mono.from(lock(call, context, protectedWork)));
+  }
+
+  private Mono<Object> withRecovery(
+      LockedCall call, Mono<Object> locked, Function<LockedCall, Publisher<Object>> runFallback) {
+    return call.cancellation()
+        .around(locked.onErrorResume(error -> Mono.fromDirect(recover(call, error, runFallback))));
   }
 
   private Flux<Object> many(LockedCall call) {
-    Flux<Object> work = Flux.defer(call::proceed);
-    return Flux.deferContextual(context -> lock(call, context, work))
-        .onErrorResume(error -> recover(call, error, LockedCall::proceed));
+    Flux<Object> work = call.cancellation().protect(Flux.defer(call::proceed));
+    return call.cancellation()
+        .around(
+            Flux.deferContextual(context -> lock(call, context, work))
+                .onErrorResume(error -> recover(call, error, LockedCall::proceed)));
   }
 
   private Publisher<Object> lock(LockedCall call, ContextView context, Publisher<Object> work) {
@@ -133,8 +153,7 @@ final class LockedInterceptor implements MethodInterceptor {
   }
 
   private Mono<Object> future(LockedCall call) {
-    return FutureCall.run(call, transactions)
-        .onErrorResume(error -> Mono.fromDirect(recover(call, error, FutureCall::runWithoutLock)));
+    return withRecovery(call, FutureCall.run(call, transactions), FutureCall::runWithoutLock);
   }
 
   private @Nullable Object blocking(LockedCall call) throws Throwable {
@@ -167,7 +186,8 @@ final class LockedInterceptor implements MethodInterceptor {
       return Mono.fromRunnable(() -> reportSkip(call.method(), error));
     }
     return call.fallbackFor(error)
-        .map(fallback -> FallbackCall.run(fallback, runFallback))
+        .<Publisher<Object>>map(
+            fallback -> call.cancellation().protect(FallbackCall.run(fallback, runFallback)))
         .orElseGet(() -> Mono.error(error));
   }
 

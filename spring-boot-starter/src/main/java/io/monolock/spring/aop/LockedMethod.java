@@ -132,8 +132,11 @@ record LockedMethod(
             boolean interruptOnLoss = locked.getBoolean("interruptOnLoss");
             boolean async = isAsync(method, type) || isAsync(function, type);
             ResultType result = ResultType.of(function, mayBeSkipped, async);
-            if (!result.blocks()) {
-              checkThread(interruptOnLoss, async);
+            if (async && !result.blocks()) {
+              throw new IllegalArgumentException(
+                  "@Async does not support reactive results. Remove @Async, or return a"
+                      + " CompletableFuture, as from toFuture(). Work that the method starts with"
+                      + " subscribe() would run without the lock.");
             }
             KeyExpressions.checkLiteral(
                 resolver.fillPlaceholders(locked.getString("key")), annotated);
@@ -196,23 +199,6 @@ record LockedMethod(
       if (all.size() > 1) {
         throw new IllegalArgumentException(
             "only one of " + all + " would take effect. Use one annotation with all keys.");
-      }
-    }
-
-    /**
-     * Rejects settings that assume a dedicated thread, which an asynchronous method does not have.
-     */
-    private static void checkThread(boolean interruptOnLoss, boolean async) {
-      if (interruptOnLoss) {
-        throw new IllegalArgumentException(
-            "interruptOnLoss applies only to blocking methods. Remove it; asynchronous work is"
-                + " cancelled when its lock is lost.");
-      }
-      if (async) {
-        throw new IllegalArgumentException(
-            "@Async does not support reactive results. Remove @Async, or return a"
-                + " CompletableFuture, as from toFuture(). Work that the method starts with"
-                + " subscribe() would run without the lock.");
       }
     }
   }

@@ -49,7 +49,7 @@ final class SuspendCall {
   Mono<Object> run(UnaryOperator<Mono<Object>> underLock) {
     return Mono.deferContextual(caller -> underLock.apply(body(caller)))
         .or(earlyResult.asMono().dematerialize())
-        .doOnCancel(() -> callerLeft = !call.options().finishOnCancel());
+        .doOnCancel(() -> callerLeft = true);
   }
 
   private Mono<Object> body(ContextView caller) {

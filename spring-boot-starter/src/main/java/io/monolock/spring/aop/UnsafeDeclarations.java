@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
-import io.monolock.LockMode;
-import io.monolock.LockOptions;
 import io.monolock.spring.aop.signature.DeclaredResult;
 import io.monolock.spring.aop.signature.DeferredResults;
-import io.monolock.spring.transaction.Transactions;
 import java.lang.reflect.AnnotatedElement;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.beans.BeansException;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
@@ -20,31 +15,22 @@ import reactor.core.Disposable;
 /**
  * Warns about methods whose lock does not cover their work. Each warning has a logger of its own,
  * so that an application can silence one. Optional libraries are recognized by name.
- *
- * @param setsFinishOnCancel whether the application sets the property, to any value
  */
-record UnsafeDeclarations(
-    LockedMethods methods, @Nullable Transactions transactions, boolean setsFinishOnCancel) {
+final class UnsafeDeclarations {
 
-  private static final Logger CANCELLED_TRANSACTION = logger("cancelled-transaction");
   private static final Logger STREAMED_RESPONSE = logger("streamed-response");
   private static final Logger ASYNC_LISTENER = logger("async-listener");
   private static final Logger SUBSCRIBING_JOB = logger("subscribing-job");
 
   private static final String KAFKA = "org.springframework.kafka.annotation.";
 
+  private UnsafeDeclarations() {}
+
   static Logger logger(String name) {
     return LoggerFactory.getLogger("io.monolock.spring.warnings." + name);
   }
 
-  void warnAbout(LockedMethod method) {
-    if (mayCancelStatements(method)) {
-      CANCELLED_TRANSACTION.warn(
-          "{}: a cancelled R2DBC statement can run after the lock is released, and overwrite the"
-              + " next holder's update. Set finishOnCancel = true if this method starts the"
-              + " transaction, and false if it is called inside another.",
-          method);
-    }
+  static void warnAbout(LockedMethod method) {
     if (streamsResponseBody(method)) {
       STREAMED_RESPONSE.warn(
           "{}: the body of the ResponseEntity is written after the lock is released. Return the"
@@ -70,26 +56,6 @@ record UnsafeDeclarations(
   private static boolean isSubscribingJob(LockedMethod method) {
     return new DeclaredResult(method.method()).rawType() == Disposable.class
         && has(method.method(), Scheduled.class.getName());
-  }
-
-  private boolean mayCancelStatements(LockedMethod method) {
-    return !method.result().blocks()
-        && method.result() != ResultType.FUTURE
-        && LockMode.of(method.options(LockSettings.ANY_DEFAULTS, 1)) != LockMode.PERMIT
-        && !setsFinishOnCancel
-        && !method.settings().setsFinishOnCancel()
-        && transactions != null
-        && transactions.mayStartR2dbcTransaction(method.declaration())
-        && cancelsByDefault(method);
-  }
-
-  private boolean cancelsByDefault(LockedMethod method) {
-    try {
-      LockOptions defaults = methods.lockerOf(method).defaults();
-      return defaults != null && !defaults.finishOnCancel(); // A mocked locker returns null.
-    } catch (BeansException e) {
-      return false; // The locker has a scope that is not active at startup.
-    }
   }
 
   private static boolean streamsResponseBody(LockedMethod method) {

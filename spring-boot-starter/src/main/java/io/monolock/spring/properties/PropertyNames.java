@@ -57,6 +57,7 @@ public final class PropertyNames {
           "monolock.web.not-acquired-status",
           "monolock.web.show-keys",
           "monolock.web.cancel-on-write-error",
+          "monolock.web.finish-on-disconnect",
           "monolock.endpoint.force-release-enabled");
 
   /** Each deprecated name with its remaining effect. */

@@ -4,10 +4,13 @@ package io.monolock.spring.shutdown;
 import io.monolock.LockActivity;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.LockKeys;
+import java.time.Duration;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.SmartLifecycle;
@@ -25,10 +28,14 @@ public final class LockerDrain implements SmartLifecycle, ApplicationListener<Co
   /** After web servers, listeners and executors, and before clients, which use phase 0 or lower. */
   private static final int PHASE = Integer.MAX_VALUE / 2 - 1;
 
+  private static final Duration DEFAULT_PHASE_TIMEOUT = Duration.ofSeconds(30);
+  private static final Duration LARGEST_MARGIN = Duration.ofMillis(500);
+
   private static final Logger LOG = LoggerFactory.getLogger("io.monolock.spring.LockerDrain");
 
   private final ApplicationContext context;
   private final Collection<ReactiveLocker> lockers;
+  private final Duration defaultTimeout;
   private volatile boolean running;
 
   /** A context that is merely stopped or paused does not wait for its work. */
@@ -39,6 +46,17 @@ public final class LockerDrain implements SmartLifecycle, ApplicationListener<Co
   public LockerDrain(ApplicationContext context) {
     this.context = context;
     this.lockers = context.getBeansOfType(ReactiveLocker.class).values();
+    this.defaultTimeout =
+        justBefore(
+            Binder.get(context.getEnvironment())
+                .bind("spring.lifecycle.timeout-per-shutdown-phase", Duration.class)
+                .orElseGet(() -> DEFAULT_PHASE_TIMEOUT));
+  }
+
+  /** Leaves the lockers time to name the remaining work before Spring gives up on this phase. */
+  private static Duration justBefore(Duration phaseTimeout) {
+    Duration margin = Collections.min(List.of(phaseTimeout.dividedBy(10), LARGEST_MARGIN));
+    return Collections.max(List.of(phaseTimeout.minus(margin), Duration.ZERO));
   }
 
   @Override
@@ -67,7 +85,9 @@ public final class LockerDrain implements SmartLifecycle, ApplicationListener<Co
   public void stop(Runnable callback) {
     running = false;
     drain =
-        (closing ? LockerShutdown.each(lockers, ReactiveLocker::drain) : Mono.empty())
+        (closing
+                ? LockerShutdown.each(lockers, locker -> locker.drain(defaultTimeout))
+                : Mono.empty())
             .doFinally(signal -> callback.run())
             .subscribe(null, error -> LOG.warn("Failed to wait for the work of a locker", error));
   }
@@ -126,7 +146,7 @@ public final class LockerDrain implements SmartLifecycle, ApplicationListener<Co
       LOG.warn(
           "Work is still running, but Spring has stopped waiting and may close the clients that it"
               + " uses. The lockers hold {}. Raise spring.lifecycle.timeout-per-shutdown-phase above"
-              + " monolock.close-timeout.",
+              + " the duration of that work, and above monolock.close-timeout if that is set.",
           LockKeys.shown(keys));
     }
   }

@@ -24,13 +24,22 @@ final class BatchRepository {
   private static final Pattern UPDATE_OR_QUERY =
       Pattern.compile(".*\\.(update|get|find|count|is)\\w*");
 
+  private static final String CONTEXTS = "org.springframework.batch.core.scope.context.";
+
   private BatchRepository() {}
+
+  static boolean isPresent() {
+    return ClassUtils.isPresent(CONTEXTS + "JobContext", null);
+  }
+
+  static boolean owns(TransactionExecution transaction) {
+    return transaction.getTransactionName().startsWith(PACKAGE);
+  }
 
   /** Inside a chunk's transaction, an update would record progress that is then rolled back. */
   static boolean recordsOutcome(TransactionExecution transaction) {
-    String name = transaction.getTransactionName();
-    return name.startsWith(PACKAGE)
-        && UPDATE_OR_QUERY.matcher(name).matches()
+    return owns(transaction)
+        && UPDATE_OR_QUERY.matcher(transaction.getTransactionName()).matches()
         && !isNested(transaction);
   }
 
@@ -39,25 +48,34 @@ final class BatchRepository {
    * method for a step's context has the same name, but its failure would prevent a restart.
    */
   static boolean followsStep(TransactionExecution transaction) {
-    String name = transaction.getTransactionName();
-    if (!name.startsWith(PACKAGE) || !name.endsWith(".updateExecutionContext")) {
-      return false;
-    }
+    return owns(transaction)
+        && transaction.getTransactionName().endsWith(".updateExecutionContext")
+        && isJobRunning()
+        && !isStepRunning();
+  }
+
+  /** Returns whether the calling thread runs a job that has not ended. */
+  static boolean isJobRunning() {
+    Object job = contextOf("JobSynchronizationManager");
     try {
-      Object job = contextOf("JobSynchronizationManager");
       return job != null
-          && contextOf("StepSynchronizationManager") == null
           && new BeanWrapperImpl(job).getPropertyValue("jobExecution.endTime") == null;
-    } catch (ReflectiveOperationException | BeansException e) {
+    } catch (BeansException e) {
       return false; // The next step that starts on this thread is still vetoed.
     }
   }
 
+  static boolean isStepRunning() {
+    return contextOf("StepSynchronizationManager") != null;
+  }
+
   /** Uses reflection, because the public types of Batch 5 and 6 are in different packages. */
-  private static @Nullable Object contextOf(String holder) throws ReflectiveOperationException {
-    return ClassUtils.forName("org.springframework.batch.core.scope.context." + holder, null)
-        .getMethod("getContext")
-        .invoke(null);
+  private static @Nullable Object contextOf(String holder) {
+    try {
+      return ClassUtils.forName(CONTEXTS + holder, null).getMethod("getContext").invoke(null);
+    } catch (ReflectiveOperationException e) {
+      return null;
+    }
   }
 
   /**

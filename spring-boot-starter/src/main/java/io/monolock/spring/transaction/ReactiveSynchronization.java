@@ -126,7 +126,17 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
 
   @Override
   public Mono<Void> beforeCommit(boolean readOnly) {
-    return Mono.defer(locks::verify).doOnSuccess(none -> moveTo(State.COMMITTING));
+    return Mono.defer(locks::verify).doOnSuccess(none -> onCommitting());
+  }
+
+  private void onCommitting() {
+    moveTo(State.COMMITTING);
+    synchronized (context) {
+      Set<TransactionSynchronization> registered = context.getSynchronizations();
+      if (registered != null) {
+        registered.add(new LossReport());
+      }
+    }
   }
 
   @Override
@@ -204,5 +214,13 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
     }
     Duration silence = CHECK_INTERVAL.multipliedBy(silentChecks.incrementAndGet());
     return silence.compareTo(MIN_SILENCE) > 0 && silence.compareTo(locks.longestTtl()) > 0;
+  }
+
+  /** Runs last, because Spring skips the callbacks that follow a failure. */
+  private final class LossReport implements TransactionSynchronization {
+    @Override
+    public Mono<Void> afterCommit() {
+      return locks.reportLossAtRelease();
+    }
   }
 }

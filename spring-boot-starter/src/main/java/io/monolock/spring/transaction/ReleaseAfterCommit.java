@@ -56,6 +56,7 @@ final class ReleaseAfterCommit {
         }
         followsOwner |= owner.equals(callback);
       }
+      callbacks.add(new LossReport());
       replaceCallbacks(callbacks);
     }
   }
@@ -118,6 +119,14 @@ final class ReleaseAfterCommit {
     TransactionSynchronizationManager.clearSynchronization();
     TransactionSynchronizationManager.initSynchronization();
     callbacks.forEach(TransactionSynchronizationManager::registerSynchronization);
+  }
+
+  /** Runs last, because Spring skips the callbacks that follow a failure. */
+  private final class LossReport implements TransactionSynchronization {
+    @Override
+    public void afterCommit() {
+      BlockingSteps.await(locks.reportLossAtRelease());
+    }
   }
 
   /** Runs when the preceding callback has returned. */

@@ -9,6 +9,7 @@ import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
+import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.LockOperators;
 import java.time.Duration;
@@ -46,9 +47,6 @@ final class TransactionCall {
     /** Has all the locks that the transaction keeps. */
     PREPARED,
     RUNNING,
-    /** The caller has cancelled, and the method continues because of {@code finishOnCancel}. */
-    FINISHING,
-    RETURNED,
     ENDED
   }
 
@@ -96,14 +94,18 @@ final class TransactionCall {
       LockOptions options = request.options().finishOnCancel(true);
       Flux<Lock> acquisition =
           inLocks(
-              enterGate(), locker -> locker.acquire(request.keys(), withRemainingWait(options)));
-      return blocking.withLockFrom(
-          request.keys(),
-          Mono.fromDirect(acquisition),
-          lock -> {
-            move(State.PREPARED, State.RUNNING);
-            return body.run(lock);
-          });
+              enterGate().thenMany(collector.collect()),
+              locker -> locker.acquire(request.keys(), withRemainingWait(options)));
+      T result =
+          blocking.withLockFrom(
+              request.keys(),
+              Mono.fromDirect(acquisition),
+              lock -> {
+                move(State.PREPARED, State.RUNNING);
+                return body.run(lock);
+              });
+      BlockingSteps.await(endAndReportLoss());
+      return result;
     } catch (Throwable failure) {
       onFailure(failure);
       throw failure;
@@ -117,9 +119,6 @@ final class TransactionCall {
         Flux.defer(() -> move(State.PREPARED, State.RUNNING) ? work : Flux.empty())
             .contextWrite(
                 context -> context.delete(LockRequest.class).put(TransactionCall.class, this));
-    if (request.options().finishOnCancel()) {
-      return scope(body.doOnTerminate(this::onReturned).doOnCancel(this::onReturned));
-    }
     // The locker would cancel the method later or, under the transaction's locks, not at all. It
     // must stop before the caller rolls back, but its scope must not take that for a completion.
     Sinks.Empty<Void> cancelling = Sinks.empty();
@@ -134,35 +133,37 @@ final class TransactionCall {
             .doOnComplete(() -> completed.set(true))
             .takeUntilOther(cancelling.asMono())
             .concatWith(Mono.defer(() -> completed.get() ? Mono.empty() : cancelled.asMono()));
-    return scope(cancellable)
+    return scope(work instanceof Mono ? cancellable.singleOrEmpty() : cancellable)
         .doOnCancel(cancelling::tryEmitEmpty)
         .doFinally(signal -> cancelled.tryEmitEmpty());
   }
 
   /** Ends the call before the terminal signal, on which the caller may start its next call. */
-  private Flux<Object> scope(Flux<Object> body) {
+  private Flux<Object> scope(Publisher<Object> body) {
+    Flux<Void> locks =
+        body instanceof Mono
+            ? collector.collect()
+            : collector.collect().contextWrite(LockedRequest::forStream);
     return Flux.usingWhen(
         Mono.fromCallable(this::enterGate),
         admission ->
             inLocks(
-                    admission,
+                    admission.thenMany(locks),
                     locker ->
-                        body.transform(
-                            LockOperators.locked(
-                                locker, request.keys(), withRemainingWait(request.options()))))
+                        LockOperators.locked(
+                                locker, request.keys(), withRemainingWait(request.options()))
+                            .apply(body))
+                .concatWith(Mono.defer(this::endAndReportLoss).then(Mono.empty()))
                 .doOnError(this::onFailure),
-        admission -> end(),
-        (admission, error) -> end(),
-        admission -> onCancel());
+        admission -> end());
   }
 
   private Mono<Void> enterGate() {
     return transaction.gate().enter(this, request.options().waitAtMost());
   }
 
-  private <T> Flux<T> inLocks(Mono<Void> admission, Function<ReactiveLocker, Publisher<T>> scope) {
-    Flux<T> result =
-        admission.thenMany(collector.collect()).thenMany(Flux.defer(() -> openScope(scope)));
+  private <T> Flux<T> inLocks(Flux<Void> collection, Function<ReactiveLocker, Publisher<T>> scope) {
+    Flux<T> result = collection.thenMany(Flux.defer(() -> openScope(scope)));
     // A direct call is explained and watched by the locker's acquisition operator.
     return request.declaration() == null
         ? result
@@ -212,17 +213,7 @@ final class TransactionCall {
   }
 
   private boolean hasBegun() {
-    return state == State.RUNNING || state == State.FINISHING || state == State.RETURNED;
-  }
-
-  private Mono<Void> onCancel() {
-    synchronized (this) {
-      if (request.options().finishOnCancel() && move(State.RUNNING, State.FINISHING)) {
-        return Mono.empty();
-      }
-      state = State.ENDED; // In the same step, so that the method cannot start in between.
-    }
-    return end();
+    return state == State.RUNNING;
   }
 
   /** Keeps the locks, and the call's place in the gate, for work that outlives the call. */
@@ -235,10 +226,10 @@ final class TransactionCall {
     return state == State.ENDED;
   }
 
-  private void onReturned() {
-    if (!move(State.RUNNING, State.RETURNED) && state == State.FINISHING) {
-      var unused = end();
-    }
+  /** Ends a call that has succeeded, and fails if a release that this starts finds a key gone. */
+  private Mono<Void> endAndReportLoss() {
+    List<TransactionLock> used = locks();
+    return end().then(TransactionLock.reportLossAtRelease(used));
   }
 
   /** Leaves the locks and the gate, and returns the releases that this starts. Idempotent. */

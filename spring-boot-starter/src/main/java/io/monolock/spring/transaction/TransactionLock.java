@@ -112,7 +112,7 @@ final class TransactionLock {
     if (wasIdleAndLendable && withOwnLimit) {
       LockOptions options = call.request().options();
       Duration limit =
-          options.autoRefresh() ? longer(options.maxHold(), options.ttl()) : options.ttl();
+          options.autoRefresh() ? longer(options.maxHold(), options.initialTtl()) : options.ttl();
       for (Grant grant : latestGrantsOf(call.request().keys())) {
         grant.lock().refreshFor(limit);
         limited.add(grant);
@@ -203,6 +203,23 @@ final class TransactionLock {
         ? Mono.whenDelayError(grants.stream().map(TransactionLock::outcomeOf).toList())
             .onErrorComplete()
         : Mono.empty();
+  }
+
+  /** Fails if one of the locks has been released, and its keys turned out to be gone. */
+  static Mono<Void> reportLossAtRelease(Collection<TransactionLock> locks) {
+    return Flux.fromIterable(locks)
+        .filter(TransactionLock::isReleased)
+        .concatMapIterable(held -> held.grants)
+        .filter(grant -> grant.outcome().isDone())
+        .concatMap(
+            grant ->
+                outcomeOf(grant)
+                    .onErrorComplete(
+                        error ->
+                            !(error instanceof LockLostException loss
+                                && loss.reason() == LockLostException.Reason.TAKEN)))
+        .onErrorStop()
+        .then();
   }
 
   /** Fails if the commit needs this lock and it was lost. A release on purpose is not a loss. */

@@ -192,6 +192,11 @@ final class TransactionLocks {
     return Mono.when(snapshot().stream().map(TransactionLock::awaitRelease).toList());
   }
 
+  /** Fails if the releases after the commit have found a key gone. */
+  Mono<Void> reportLossAtRelease() {
+    return Mono.defer(() -> TransactionLock.reportLossAtRelease(snapshot()));
+  }
+
   private synchronized List<TransactionLock> snapshot() {
     return List.copyOf(locks);
   }

@@ -27,6 +27,7 @@ import org.springframework.transaction.ConfigurableTransactionManager;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.reactive.AbstractReactiveTransactionManager;
+import org.springframework.transaction.reactive.TransactionContext;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -74,6 +75,12 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     return rules.mayStartR2dbcTransaction(method);
   }
 
+  /** Returns whether a subscriber is inside a reactive transaction, even a suspended one. */
+  public boolean encloses(ContextView subscriber) {
+    TransactionContext context = subscriber.getOrDefault(TransactionContext.class, null);
+    return context != null && context.getSynchronizations() != null;
+  }
+
   void listenTo(ConfigurableTransactionManager manager) {
     // Copied, because the application may have set an immutable collection.
     var listeners =
@@ -82,6 +89,9 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     TransactionExecutionListener own =
         manager instanceof PlatformTransactionManager ? commitGuard : commits;
     if (!listeners.contains(own)) {
+      if (manager instanceof PlatformTransactionManager && BatchRepository.isPresent()) {
+        listeners.add(new BatchInterrupts()); // First, because the guard may throw.
+      }
       listeners.add(own);
       listeners.add(nestedManagers.listenerFor(manager));
       manager.setTransactionExecutionListeners(listeners);
