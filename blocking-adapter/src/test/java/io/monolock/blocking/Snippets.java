@@ -3,7 +3,6 @@ package io.monolock.blocking;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.CurrentLock;
@@ -68,10 +67,8 @@ class Snippets {
 
   @Test
   void blockingWorkRunsInReactiveBody() {
-    LockOptions options = locker.defaults().finishOnCancel(true);
     Mono<String> work = Mono.fromCallable(() -> render(42));
-    Mono<String> invoice =
-        locker.withLock("order:42", options, work.subscribeOn(Schedulers.boundedElastic()));
+    Mono<String> invoice = locker.withLock("order:42", work.subscribeOn(Schedulers.boundedElastic()));
 
     assertThat(invoice.block()).isEqualTo("paid 42");
   }

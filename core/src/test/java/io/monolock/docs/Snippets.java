@@ -146,8 +146,7 @@ class Snippets {
   void multiKeyLockHoldsAllKeys() {
     Mono<Long> transfer = locker.list("account:").count();
 
-    LockOptions toTheEnd = locker.defaults().finishOnCancel(true);
-    Mono<Long> result = locker.withLock(List.of("account:1", "account:2"), toTheEnd, transfer);
+    Mono<Long> result = locker.withLock(List.of("account:1", "account:2"), transfer);
 
     assertThat(result.block(LIMIT)).isEqualTo(2);
   }

@@ -50,7 +50,7 @@ class Snippets {
 
     private final Payments payments = new Payments();
 
-    @Locked(keys = "'order:' + #id", waitAtMost = "2s", finishOnCancel = true)
+    @Locked(keys = "'order:' + #id", waitAtMost = "2s")
     Mono<Receipt> pay(long id) {
       return payments.charge(id);
     }

@@ -62,7 +62,7 @@ class Snippets {
       if (token == null) {
         return Mono.empty();
       }
-      LockOptions once = locker.defaults().waitAtMost(Duration.ZERO).finishOnCancel(true);
+      LockOptions once = locker.defaults().waitAtMost(Duration.ZERO);
       Mono<Ticket> sale =
           locker
               .attach(List.of("seat:" + seat), token, once)

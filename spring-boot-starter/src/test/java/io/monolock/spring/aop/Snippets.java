@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
-import java.time.Duration;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -38,9 +37,9 @@ class Snippets {
       this.jdbc = jdbc;
     }
 
-    @Locked(keys = "'order:' + #id", waitAtMost = "2s", finishOnCancel = true)
+    @Locked(keys = "'order:' + #id", waitAtMost = "2s")
     Mono<Receipt> pay(long id) {
-      return payments.chargeIfUnpaid(id).timeout(Duration.ofSeconds(30));
+      return payments.chargeIfUnpaid(id);
     }
 
     @Locked(keys = "'order:' + #id")

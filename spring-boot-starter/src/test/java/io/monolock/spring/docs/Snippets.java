@@ -282,7 +282,7 @@ class Snippets {
       Mono<Void> deposit =
           locker.withLock(
               "account:1",
-              locker.defaults().fenced(true).finishOnCancel(true),
+              locker.defaults().fenced(true),
               lock -> {
                 long fence = lock.fencingToken().getAsLong();
                 Runnable add = () -> accounts.write(1, fence, accounts.read(1, fence) + 50);
@@ -310,7 +310,7 @@ class Snippets {
 class PaymentController {
 
   @PostMapping("/orders/{id}/payment")
-  @Locked(keys = "'order:' + #id", waitAtMost = "0s", finishOnCancel = true)
+  @Locked(keys = "'order:' + #id", waitAtMost = "0s")
   public Mono<String> pay(@PathVariable long id) {
     return Mono.just("Paid order " + id).delayElement(Duration.ofMillis(500));
   }

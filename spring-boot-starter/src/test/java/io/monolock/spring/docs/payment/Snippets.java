@@ -17,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.function.LongFunction;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -26,19 +27,18 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
+import org.springframework.http.server.reactive.HttpHandlerDecoratorFactory;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.reactive.function.client.WebClient;
 import org.springframework.web.reactive.function.client.WebClientResponseException;
-import org.springframework.web.server.WebFilter;
 import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
-import reactor.core.publisher.SignalType;
 
 /** Runs the payment examples on two instances, with a client that gives up and retries. */
 @ExtendWith(RedisExtension.class)
-class Snippets {
+public class Snippets {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -48,7 +48,7 @@ class Snippets {
   private static WebApp first;
   private static WebApp second;
 
-  record Receipt(long order) {}
+  public record Receipt(long order) {}
 
   /** Like a remote service, it carries out every request, even if the caller has left. */
   static class Gateway {
@@ -78,21 +78,32 @@ class Snippets {
   @RestController
   static class Payments {
     @PostMapping("/orders/{id}/payment")
-    @Locked(keys = "'order:' + #id", finishOnCancel = true)
+    @Locked(keys = "'order:' + #id")
     public Mono<Receipt> pay(@PathVariable long id) {
       String idempotencyKey = "order-" + id;
       Mono<Receipt> charge = Mono.defer(() -> gateway.charge(id, idempotencyKey));
       return receipts
           .findByOrderId(id)
           .switchIfEmpty(charge.flatMap(receipts::save))
-          .timeout(Duration.ofSeconds(30));
+          .timeout(Duration.ofSeconds(20));
     }
   }
 
-  static class Readme {
-    @Locked(keys = "'order:' + #id", finishOnCancel = true)
+  /** The README's example. */
+  public static class Readme {
+    private final LongFunction<Mono<Receipt>> payment;
+
+    public Readme(LongFunction<Mono<Receipt>> payment) {
+      this.payment = payment;
+    }
+
+    @Locked(keys = "'order:' + #id")
     public Mono<Receipt> pay(long id) {
-      return chargeIfUnpaid(id).timeout(Duration.ofSeconds(30));
+      return chargeIfUnpaid(id);
+    }
+
+    private Mono<Receipt> chargeIfUnpaid(long id) {
+      return payment.apply(id);
     }
   }
 
@@ -101,14 +112,19 @@ class Snippets {
   }
 
   @EnableAutoConfiguration
-  @Import({Payments.class, Readme.class})
+  @Import(Payments.class)
   static class App {
     @Bean
-    WebFilter countDisconnects() {
-      return (exchange, chain) ->
-          chain
-              .filter(exchange)
-              .doFinally(signal -> disconnects.addAndGet(signal == SignalType.CANCEL ? 1 : 0));
+    Readme readme() {
+      return new Readme(Snippets::chargeIfUnpaid);
+    }
+
+    /** A filter would not see the cancellation, which the starter withholds. */
+    @Bean
+    HttpHandlerDecoratorFactory countDisconnects() {
+      return handler ->
+          (request, response) ->
+              handler.handle(request, response).doOnCancel(disconnects::incrementAndGet);
     }
   }
 
@@ -211,7 +227,7 @@ class Snippets {
   }
 
   @Test
-  void directCallChargesOnce() {
+  void directCallWithFinishOnCancelChargesOnce() {
     assertChargedOnce(
         instance -> {
           ReactiveLocker locker = instance.bean(ReactiveLocker.class);

@@ -41,7 +41,7 @@ class Snippets {
   }
 
   static class Accounts {
-    @Locked(keys = "'account:' + #id", finishOnCancel = true)
+    @Locked(keys = "'account:' + #id")
     @Transactional
     Mono<Void> deposit(long id, long amount) {
       return balanceOf(id).flatMap(balance -> save(id, balance + amount));

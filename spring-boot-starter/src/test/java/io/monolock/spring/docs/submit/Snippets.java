@@ -31,7 +31,6 @@ class Snippets {
       return locker
           .tryWithLock(
               "submit:" + formId,
-              locker.defaults().finishOnCancel(true),
               lock -> save.then(lock.releaseAndKeepFor(window).onErrorComplete()).thenReturn(true))
           .switchIfEmpty(
               Mono.error(new ResponseStatusException(HttpStatus.CONFLICT, "Duplicate submit")))

@@ -4,6 +4,7 @@ package io.monolock.spring.docs.payments
 import io.monolock.LockNotAcquiredException
 import io.monolock.LockOptions
 import io.monolock.ReactiveLocker
+import io.monolock.coroutines.suspending
 import io.monolock.spring.Locked
 import io.monolock.spring.functions.Shop
 import kotlinx.coroutines.CompletableDeferred
@@ -42,7 +43,7 @@ open class Payments(
   private val database: DatabaseClient,
 ) {
   @PostMapping("/orders/{id}/payment")
-  @Locked(keys = ["'order:' + #id"], finishOnCancel = [true], fallback = "busy")
+  @Locked(keys = ["'order:' + #id"], fallback = "busy")
   @Transactional
   open suspend fun pay(
     @PathVariable id: Long,
@@ -68,7 +69,15 @@ open class Payments(
     throw ResponseStatusException(HttpStatus.LOCKED, "The order is being paid", e)
 }
 
-/** Runs the Kotlin controller of the manual. */
+/** The README's example. */
+class Readme<T>(
+  private val locker: ReactiveLocker,
+  private val chargeIfUnpaid: suspend (Long) -> T,
+) {
+  suspend fun pay(id: Long) = locker.suspending().withLock("order:$id") { chargeIfUnpaid(id) }
+}
+
+/** Runs the Kotlin payment examples. */
 class Snippets {
   class Backends : Gateway {
     val called = Job()
@@ -94,6 +103,17 @@ class Snippets {
     fun monolockLocker(builder: ReactiveLocker.Builder) =
       builder.defaults(LockOptions.of(Duration.ofMinutes(5)).waitAtMost(Duration.ZERO)).build()
   }
+
+  @Test
+  fun readmeExampleChargesUnderLockOfItsOrder() =
+    Shop(Backends::class.java).use { shop ->
+      val locker = shop.context.getBean<ReactiveLocker>()
+      shop.test {
+        val readme = Readme(locker) { locker.activity().flatMap { held -> held.keys() } }
+
+        assertThat(readme.pay(42)).containsExactly("order:42")
+      }
+    }
 
   @Test
   fun busyOrderIsRejectedByFallback() =

@@ -71,7 +71,7 @@ class Snippets {
     @Retry(name = "pay", fallbackMethod = "payLater")
     @CircuitBreaker(name = "pay")
     @TimeLimiter(name = "pay")
-    @Locked(keys = "'order:' + #id", waitAtMost = "0s", finishOnCancel = true)
+    @Locked(keys = "'order:' + #id", waitAtMost = "0s")
     public Mono<String> pay(long id) {
       String idempotencyKey = "order-" + id;
       return payments.chargeIfUnpaid(id, idempotencyKey).timeout(Duration.ofSeconds(15));
