@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
+import io.monolock.LockLostException;
 import io.monolock.LockStoreException;
 import io.monolock.simulation.check.Call.Kind;
 import io.monolock.simulation.world.SimulatedProcess;
@@ -68,6 +69,9 @@ enum InjectedBug {
 
   RESULT_IS_DROPPED("BodyResult: another result"),
 
+  /** A scope fails with a loss although its release has freed the keys. */
+  LOSS_IS_INVENTED("BodyResult: a loss is reported for intact keys"),
+
   /** A subscriber receives no terminal signal. */
   NO_TERMINAL_SIGNAL("SingleTermination: no terminal signal"),
 
@@ -130,6 +134,7 @@ enum InjectedBug {
           kind == Kind.KEEP_ALIVE ? source.onErrorResume(e -> Mono.never()) : source;
       case RESULT_IS_DROPPED ->
           kind == Kind.SCOPE ? source.filter(value -> !random.oneIn(4)) : source;
+      case LOSS_IS_INVENTED -> kind == Kind.SCOPE ? source.concatWith(Mono.error(loss())) : source;
       case OUTAGE_IS_BUSY ->
           kind == Kind.TRY_ACQUIRE ? source.onErrorComplete(LockStoreException.class) : source;
       case NO_TERMINAL_SIGNAL -> isQuery ? source.concatWith(Mono.never()) : source;
@@ -145,6 +150,10 @@ enum InjectedBug {
               : source;
       default -> source;
     };
+  }
+
+  private static LockLostException loss() {
+    return new LockLostException(Set.of("key0"), LockLostException.Reason.TAKEN);
   }
 
   private static LockStoreException timeout() {

@@ -30,7 +30,7 @@ final class Attempt {
     this.call = call;
     this.keys = keys;
     this.sentAt = sentAt;
-    this.timeout = Math.min(commandTimeout.toNanos(), call.options.ttl().toNanos());
+    this.timeout = Math.min(commandTimeout.toNanos(), call.options.initialTtl().toNanos());
   }
 
   void onResponse(Grant grant, long now) {

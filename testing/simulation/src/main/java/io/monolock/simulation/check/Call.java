@@ -111,7 +111,7 @@ public final class Call {
 
   /** Returns whether its TTL may expire before a grant reaches it. */
   boolean isTtlTooShort() {
-    return options.ttl().toNanos() < 10 * instance.normalLatency();
+    return options.initialTtl().toNanos() < 10 * instance.normalLatency();
   }
 
   boolean isInSameQueue(Call other) {

@@ -253,6 +253,14 @@ public final class Checker implements StoreListener {
                         < handle.releaseRequestedAt);
   }
 
+  /** Returns whether a key was force-released, or any server has lost one since that time. */
+  boolean wasAnyKeyLost(LockKeys keys, long since) {
+    return servers.stream()
+        .anyMatch(
+            server ->
+                keys.asList().stream().anyMatch(key -> dataLosses.isLost(key, server, since)));
+  }
+
   /** Returns whether the process has run, and could deliver signals, ever since that time. */
   boolean isResponsiveSince(Instance instance, long time) {
     return instance.process().isResponsiveSince(time);

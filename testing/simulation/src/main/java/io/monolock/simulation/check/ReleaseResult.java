@@ -39,11 +39,6 @@ final class ReleaseResult extends Invariant {
 
   /** If one member has lost data, another may have freed the keys for an earlier attempt. */
   private boolean wasAnyKeyLost(Handle handle) {
-    return checker.servers.stream()
-        .anyMatch(
-            server ->
-                handle.keys.asList().stream()
-                    .anyMatch(
-                        key -> checker.dataLosses.isLost(key, server, handle.call.requestedAt)));
+    return checker.wasAnyKeyLost(handle.keys, handle.call.requestedAt);
   }
 }

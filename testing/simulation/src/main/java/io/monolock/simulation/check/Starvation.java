@@ -190,7 +190,7 @@ final class Starvation extends Invariant {
   private boolean isTtlTooShortForDegradedQuorum(Waiter waiter) {
     Call call = waiter.call;
     return checker.servers.size() > 1
-        && call.options.ttl().compareTo(call.instance.memberTimeout()) < 0
+        && call.options.initialTtl().compareTo(call.instance.memberTimeout()) < 0
         && !checker.isFullyHealthy(call.instance, waiter.since);
   }
 }
