@@ -68,7 +68,8 @@ class Snippets {
   @Test
   void blockingWorkRunsInReactiveBody() {
     Mono<String> work = Mono.fromCallable(() -> render(42));
-    Mono<String> invoice = locker.withLock("order:42", work.subscribeOn(Schedulers.boundedElastic()));
+    Mono<String> invoice =
+        locker.withLock("order:42", work.subscribeOn(Schedulers.boundedElastic()));
 
     assertThat(invoice.block()).isEqualTo("paid 42");
   }

@@ -15,7 +15,7 @@ import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 class ShutdownSettingsTest {
 
   @Test
-  void documentedTimeoutsCoverThirtySecondsOfWork() throws IOException {
+  void documentedSettingRaisesPhaseTimeoutThatDrainFollows() throws IOException {
     new ApplicationContextRunner()
         .withConfiguration(
             AutoConfigurations.of(
@@ -23,10 +23,10 @@ class ShutdownSettingsTest {
         .withInitializer(Manual.properties(Manual.block("spring.md", "Shutdown", "yaml")))
         .withPropertyValues("monolock.store=memory")
         .run(
-            context ->
-                assertThat(context.getBean(MonolockProperties.class).closeTimeout())
-                    .isGreaterThan(Duration.ofSeconds(30))
-                    .isLessThan(
-                        context.getBean(LifecycleProperties.class).getTimeoutPerShutdownPhase()));
+            context -> {
+              assertThat(context.getBean(LifecycleProperties.class).getTimeoutPerShutdownPhase())
+                  .isGreaterThan(Duration.ofSeconds(30));
+              assertThat(context.getBean(MonolockProperties.class).closeTimeout()).isNull();
+            });
   }
 }
