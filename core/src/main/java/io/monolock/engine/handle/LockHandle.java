@@ -275,7 +275,9 @@ public final class LockHandle implements Lock, HoldListener {
   }
 
   private boolean mayFinish(GuardedSubscriber<?> body) {
-    return !finishLimit().isZero() || body.survivesCancellation();
+    return !finishLimit().isZero()
+        || body.survivesCancellation()
+        || (request != null && request.survivesDisconnect());
   }
 
   // Support for bodies

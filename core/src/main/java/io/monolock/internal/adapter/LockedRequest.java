@@ -120,6 +120,11 @@ public final class LockedRequest {
   /** Returns whether the request is running, and would continue after a disconnect. */
   public boolean isProtected() {
     checkResponse();
+    return survivesDisconnect();
+  }
+
+  /** Returns {@link #isProtected} without calling the server, so that a lock may be held. */
+  public boolean survivesDisconnect() {
     return finisher.isProtecting();
   }
 
