@@ -10,10 +10,6 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
-import io.monolock.memory.InMemoryLockStore;
-import io.monolock.reactor.ReentrantLocker;
-import io.monolock.store.DelegatingLockStore;
-import io.monolock.store.LockStore;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
@@ -23,7 +19,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -31,44 +26,10 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.StepVerifier;
 import reactor.test.publisher.TestPublisher;
-import reactor.test.scheduler.VirtualTimeScheduler;
 
-class BlockingLockerTest {
+class BlockingLockerTest extends BlockingInVirtualTime {
 
-  private static final Duration TTL = Duration.ofSeconds(30);
   private static final LockOptions NO_WAIT = LockOptions.of(TTL).waitAtMost(Duration.ZERO);
-
-  private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
-  private final LockStore store = InMemoryLockStore.create(time);
-  private final ReactiveLocker locker =
-      ReactiveLocker.builder(withoutClose(store)).timer(time).publishOn(time).build();
-  private final BlockingLocker blocking = BlockingLocker.of(locker);
-  private final BlockingLocker reentrant = BlockingLocker.of(ReentrantLocker.wrap(locker));
-
-  @AfterEach
-  void assertThreadStateIsClean() {
-    assertThat(Thread.interrupted()).isFalse();
-    assertThat(BlockingLock.current()).isEmpty();
-  }
-
-  /** Keeps the store readable after the locker has closed. */
-  private static LockStore withoutClose(LockStore store) {
-    return new DelegatingLockStore(store) {
-      @Override
-      public Mono<Void> close() {
-        return Mono.empty();
-      }
-    };
-  }
-
-  private boolean isHeld(String key) {
-    return store.inspect(key).blockOptional().isPresent();
-  }
-
-  private void loseLock(String key) {
-    store.forceRelease(key).block();
-    time.advanceTimeBy(TTL);
-  }
 
   @Test
   void bodyRunsOnCallingThreadUnderRefreshedLock() {
@@ -125,7 +86,7 @@ class BlockingLockerTest {
                     lock -> {
                       loseLock("a");
                       assertThat(lock.isValid()).isFalse();
-                      assertThat(Thread.currentThread().isInterrupted()).isFalse();
+                      assertThat(Thread.currentThread().isInterrupted()).isTrue();
                       assertThatThrownBy(lock::close).isInstanceOf(LockLostException.class);
                       return "unprotected";
                     }))
@@ -135,17 +96,19 @@ class BlockingLockerTest {
   }
 
   @Test
-  void bodyFailureIsThrownWithLossSuppressed() {
+  void failureOfUninterruptedBodyIsThrownWithLossSuppressed() {
     IOException failure = new IOException();
 
     assertThatThrownBy(
             () ->
-                blocking.withLock(
-                    "a",
-                    lock -> {
-                      loseLock("a");
-                      throw failure;
-                    }))
+                blocking
+                    .interruptOnLoss(false)
+                    .withLock(
+                        "a",
+                        lock -> {
+                          loseLock("a");
+                          throw failure;
+                        }))
         .isSameAs(failure);
     assertThat(failure.getSuppressed()).singleElement().isInstanceOf(LockLostException.class);
   }

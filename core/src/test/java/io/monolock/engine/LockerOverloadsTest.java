@@ -169,7 +169,7 @@ class LockerOverloadsTest {
   }
 
   @Test
-  void futureIsStartedUnderLockAndCancelledWithScope() {
+  void futureIsStartedUnderLockAndOutlastsCancellation() {
     CompletableFuture<String> future = new CompletableFuture<>();
     Disposable caller =
         locker
@@ -180,7 +180,8 @@ class LockerOverloadsTest {
     assertThat(locker.inspect("a").block(TTL)).isNotNull();
     caller.dispose();
 
-    await().until(future::isCancelled);
+    assertThat(locker.inspect("a").block(TTL)).isNotNull();
+    assertThat(future.complete("late")).isTrue();
     await().until(() -> locker.inspect("a").blockOptional(TTL).isEmpty());
   }
 

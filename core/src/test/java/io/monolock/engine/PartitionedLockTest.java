@@ -620,7 +620,14 @@ class PartitionedLockTest extends InVirtualTime {
 
     advanceTime(Duration.ofSeconds(20));
 
-    assertThat(uncancelled).allMatch(call -> call.value().toMinutes() > 50 || losesKeys);
+    for (SignalProbe<Duration> call : uncancelled) {
+      if (losesKeys && call.error instanceof LockLostException loss) {
+        assertThat(loss.reason()).isEqualTo(LockLostException.Reason.TAKEN);
+        assertThat(loss.keys()).contains("b");
+      } else {
+        assertThat(call.value()).matches(ttl -> ttl.toMinutes() > 50 || losesKeys);
+      }
+    }
     assertThat(run(Flux.fromIterable(KEYS).concatMap(memory::list)).values).isEmpty();
     assertThat(lockers).allMatch(each -> ((StoreLocker) each).queues().size() == 0);
   }

@@ -49,7 +49,7 @@ class WarningsTest {
 
   @Test
   void lossDetectedByReleaseIsLogged() {
-    env.get(env.locker.withLock("a", TTL, env.memory.forceRelease("a")));
+    env.run(env.locker.withLock("a", TTL, env.memory.forceRelease("a")));
 
     assertThat(warnings()).singleElement().asString().contains("[a]", "TAKEN");
   }

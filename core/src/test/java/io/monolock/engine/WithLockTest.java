@@ -41,20 +41,11 @@ class WithLockTest {
     return env.run(env.locker.withLock("a", TTL, body));
   }
 
-  /**
-   * Ways in which a release can fail: permanent error, transient error, not the owner, no reply.
-   */
+  /** Ways in which a release can fail: permanent error, transient error, no reply. */
   static List<CallOutcome> releaseFailures() {
     return List.of(
         fails(StoreProblem.Reason.PERMISSION, false),
         fails(StoreProblem.Reason.UNAVAILABLE, true),
-        new CallOutcome() {
-          @Override
-          @SuppressWarnings("unchecked")
-          public <T> Mono<T> of(Mono<T> call) {
-            return (Mono<T>) Mono.just(false);
-          }
-        },
         neverReplies());
   }
 

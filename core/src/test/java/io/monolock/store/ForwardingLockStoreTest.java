@@ -68,7 +68,8 @@ class ForwardingLockStoreTest {
                 (proxy, called, arguments) -> {
                   received.add(called);
                   received.addAll(arguments == null ? List.of() : Arrays.asList(arguments));
-                  return called.getReturnType() == LockStore.class ? proxy : null;
+                  return Map.of(LockStore.class, proxy, boolean.class, true)
+                      .get(called.getReturnType());
                 });
     List<Object> arguments = new ArrayList<>();
     for (Class<?> type : method.getParameterTypes()) {

@@ -11,6 +11,7 @@ import io.monolock.LockLostException.Reason;
 import io.monolock.LockOptions;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import java.time.Duration;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
 
@@ -97,16 +98,19 @@ class CurrentLockTest {
   @Test
   void requirePrefersValidLock() {
     LockOptions shared = OPTIONS.token("0123456789012345678901");
-    Mono<Boolean> nested =
+    AtomicBoolean wasValid = new AtomicBoolean();
+    Mono<Lock> nested =
         CurrentLock.get()
             .flatMap(Lock::release)
             .then(CurrentLock.require("a"))
-            .map(Lock::isValid)
+            .doOnNext(lock -> wasValid.set(lock.isValid()))
             .transformDeferred(locked(env.otherLocker(), "a", shared));
 
-    SignalProbe<Boolean> probe = env.run(nested.transformDeferred(locked(env.locker, "a", shared)));
+    SignalProbe<Lock> probe = env.run(nested.transformDeferred(locked(env.locker, "a", shared)));
 
-    assertThat(probe.value()).isTrue();
+    assertThat(wasValid).isTrue();
+    // The other locker has released the key of the outer scope.
+    assertThat(probe.error(LockLostException.class).reason()).isEqualTo(Reason.TAKEN);
   }
 
   @Test
