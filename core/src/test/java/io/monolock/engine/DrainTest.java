@@ -2,6 +2,7 @@
 package io.monolock.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
@@ -9,6 +10,8 @@ import io.monolock.test.CapturedLog;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.SignalType;
 import reactor.core.publisher.Sinks;
@@ -48,6 +51,40 @@ class DrainTest {
 
     assertThat(body.error).isInstanceOf(LockerClosedException.class);
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
+  }
+
+  @Test
+  void defaultTimeoutLimitsDrainButNotClose() {
+    var body = env.run(env.locker.withLock("a", finishing, Mono.never()));
+
+    assertEndsAfter(env, env.locker.drain(Duration.ofSeconds(25)), Duration.ofSeconds(25));
+    assertEndsAfter(env, env.locker.close(), Duration.ofSeconds(5));
+
+    assertThat(body.error).isInstanceOf(LockerClosedException.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 5, 40})
+  void closeTimeoutOverridesDefaultTimeout(int seconds) {
+    Duration closeTimeout = Duration.ofSeconds(seconds);
+    VirtualLocker configured = new VirtualLocker(builder -> builder.closeTimeout(closeTimeout));
+    configured.run(configured.locker.withLock("a", finishing, Mono.never()));
+
+    assertEndsAfter(configured, configured.locker.drain(Duration.ofSeconds(25)), closeTimeout);
+  }
+
+  @Test
+  void invalidDefaultTimeoutIsRejected() {
+    assertThatIllegalArgumentException().isThrownBy(() -> env.locker.drain(null));
+    assertThatIllegalArgumentException().isThrownBy(() -> env.locker.drain(Duration.ofNanos(-1)));
+  }
+
+  private static void assertEndsAfter(VirtualLocker env, Mono<Void> step, Duration time) {
+    var probe = env.run(step);
+    env.advanceTime(time.minusMillis(100));
+    assertThat(probe.isPending()).isTrue();
+    env.advanceTime(Duration.ofMillis(200));
+    assertThat(probe.end).isEqualTo(SignalType.ON_COMPLETE);
   }
 
   @Test

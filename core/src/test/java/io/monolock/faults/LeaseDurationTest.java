@@ -65,6 +65,16 @@ class LeaseDurationTest extends LockerBehindProxy {
   }
 
   @Test
+  void maxHoldBelowTtlShortensKeyLifetime() {
+    Duration maxHold = Duration.ofMinutes(5);
+
+    Lock lock = acquire(LockOptions.of(Duration.ofHours(1)).maxHold(maxHold));
+
+    assertThat(pttl("key")).isBetween(maxHold.minus(LIMIT).toMillis(), maxHold.toMillis());
+    assertThat(releaseWithRetry(lock)).isTrue();
+  }
+
+  @Test
   void outOfRangeTtlIsRejectedWithoutCommand() {
     Lock lock = acquire(LockOptions.of(Duration.ofSeconds(30)));
     long scripts = sent.scripts();

@@ -11,8 +11,10 @@ import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.store.ForwardingLockStore;
 import io.monolock.store.LockStore;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
@@ -42,6 +44,26 @@ class QuorumBuilderTest {
   @ValueSource(ints = {3, 5, 7})
   void oddMemberCountOfAtLeastThreeIsAccepted(int count) {
     assertThat(QuorumLockStore.create(stores(count), TTL)).isNotNull();
+  }
+
+  @Test
+  void quorumSharesNamespaceIfAnyMemberDoes() {
+    List<LockStore> members = new ArrayList<>(stores(2));
+    members.add(
+        new ForwardingLockStore(InMemoryLockStore.create()) {
+          @Override
+          public boolean sharesNamespace() {
+            return true;
+          }
+
+          @Override
+          protected LockStore wrap(LockStore view) {
+            return view;
+          }
+        });
+
+    assertThat(QuorumLockStore.create(members, TTL).sharesNamespace()).isTrue();
+    assertThat(QuorumLockStore.create(stores(3), TTL).sharesNamespace()).isFalse();
   }
 
   @Test
