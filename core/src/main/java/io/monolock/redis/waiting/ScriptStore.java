@@ -23,6 +23,7 @@ import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
+import java.lang.invoke.MethodHandles;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -45,6 +46,16 @@ public final class ScriptStore implements LockStore {
   private static final LuaScript SHARES = LuaScript.load("shares");
   private static final LuaScript RAISE_FENCE = LuaScript.load("raise_fence");
   private static final LuaScript INCARNATION = LuaScript.load("incarnation");
+
+  static {
+    // The first lock of another mode may be taken on an event loop, which must not read files.
+    try {
+      MethodHandles.lookup().ensureInitialized(FairLocks.class);
+      MethodHandles.lookup().ensureInitialized(SharedLocks.class);
+    } catch (IllegalAccessException e) {
+      throw new LinkageError("the classes of one package cannot access each other", e);
+    }
+  }
 
   private final KeyNames keyNames;
   private final ScriptSender scripts;
