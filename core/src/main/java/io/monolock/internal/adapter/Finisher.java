@@ -152,7 +152,7 @@ public final class Finisher {
 
   private boolean start(Duration limit, ContextView work) {
     EnclosingLocks locks = EnclosingLocks.of(work);
-    return start(limit, locks == null ? Schedulers.parallel() : locks.scheduler());
+    return start(limit, locks == null ? Schedulers.boundedElastic() : locks.scheduler());
   }
 
   // State
