@@ -134,7 +134,7 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
     synchronized (context) {
       Set<TransactionSynchronization> registered = context.getSynchronizations();
       if (registered != null) {
-        registered.add(new LossReport());
+        registered.add(new LossReport(registered));
       }
     }
   }
@@ -218,9 +218,19 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
 
   /** Runs last, because Spring skips the callbacks that follow a failure. */
   private final class LossReport implements TransactionSynchronization {
+    private final Set<TransactionSynchronization> all;
+
+    LossReport(Set<TransactionSynchronization> all) {
+      this.all = all;
+    }
+
+    /**
+     * Spring has cleared the synchronizations by now, but reads them again after a failure. Without
+     * them, it would skip {@code afterCompletion} and replace the error.
+     */
     @Override
     public Mono<Void> afterCommit() {
-      return locks.reportLossAtRelease();
+      return locks.reportLossAtRelease().doOnError(loss -> context.setSynchronizations(all));
     }
   }
 }
