@@ -1,130 +1,162 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring;
 
+import static io.monolock.spring.Step.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 import static org.springframework.web.reactive.function.server.RequestPredicates.GET;
 import static org.springframework.web.reactive.function.server.RouterFunctions.route;
 
-import io.monolock.LockOptions;
+import io.monolock.Lock;
 import io.monolock.ReactiveLocker;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
+import io.r2dbc.spi.ConnectionFactories;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
-import org.springframework.stereotype.Service;
+import org.springframework.context.annotation.Import;
+import org.springframework.r2dbc.connection.R2dbcTransactionManager;
+import org.springframework.transaction.reactive.TransactionalOperator;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.reactive.function.server.RouterFunction;
 import org.springframework.web.reactive.function.server.ServerResponse;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
-import reactor.core.publisher.Sinks;
 
-/** Locks of requests whose client disconnects before the response is complete. */
-@ExtendWith(RedisExtension.class)
+/** WebFlux requests whose client disconnects before the response is complete. */
+@ExtendWith({RedisExtension.class, OutputCaptureExtension.class})
 @Tag("thorough")
 class ClientDisconnectTest {
 
-  private static final Duration TTL = Duration.ofHours(1);
-  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final String KEY = "order:42";
 
-  @SpringBootConfiguration
+  private static volatile Mono<String> work = Mono.empty();
+  private static WebApp app;
+  private static RedisServer redis;
+
+  private final Step step = new Step();
+  private final Step next = new Step();
+
   @EnableAutoConfiguration
-  static class DisconnectApp {
-
+  @Import({Orders.class, Endpoints.class, Disconnects.class})
+  static class App {
     @Bean
-    EndlessWork work() {
-      return new EndlessWork();
+    R2dbcTransactionManager transactions() {
+      return new R2dbcTransactionManager(ConnectionFactories.get("r2dbc:h2:mem:///disconnects"));
     }
 
     @Bean
-    DisconnectEndpoint endpoint(EndlessWork work) {
-      return new DisconnectEndpoint(work);
-    }
-
-    @Bean
-    RouterFunction<ServerResponse> functional(ReactiveLocker locker, EndlessWork work) {
+    RouterFunction<ServerResponse> functional(ReactiveLocker locker) {
       return route(
-              GET("/functional"),
-              request ->
-                  locker
-                      .withLock("order:42", TTL, work.endless())
-                      .flatMap(text -> ServerResponse.ok().bodyValue(text)))
-          .andRoute(
-              GET("/functional/finish"),
-              request ->
-                  locker
-                      .withLock(
-                          "order:42",
-                          LockOptions.of(TTL).finishOnCancel(true),
-                          lock -> work.untilDone())
-                      .flatMap(text -> ServerResponse.ok().bodyValue(text)));
+          GET("/functional"),
+          request -> locker.withLock(KEY, work).flatMap(ServerResponse.ok()::bodyValue));
     }
   }
 
-  @Service
-  static class EndlessWork {
-
-    static volatile Sinks.One<String> done = Sinks.one();
-
-    Mono<String> endless() {
-      return Mono.never();
+  static class Orders {
+    @Locked(key = KEY)
+    Mono<String> single() {
+      return work;
     }
 
-    Mono<String> untilDone() {
-      return Mono.defer(() -> done.asMono());
+    @Locked(key = KEY, shared = true)
+    Mono<String> read() {
+      return work;
     }
 
-    @Locked(keys = "'order:42'")
-    Mono<String> lockedEndless() {
-      return endless();
+    @Locked(key = KEY, finishOnCancel = false)
+    Mono<String> cancellable() {
+      return work;
     }
 
-    @Locked(keys = "'order:42'")
-    Flux<String> lockedStream() {
-      return Flux.concat(Mono.just("first"), Mono.never());
-    }
-
-    @Locked(keys = "'order:42'", finishOnCancel = true)
-    Mono<String> lockedUntilDone() {
-      return untilDone();
+    @Locked(key = KEY)
+    Flux<String> stream() {
+      return Flux.concat(Mono.just("first"), work);
     }
   }
 
   @RestController
-  record DisconnectEndpoint(EndlessWork work) {
+  record Endpoints(Orders orders, ReactiveLocker locker, R2dbcTransactionManager transactions) {
+    @GetMapping("/direct")
+    Mono<String> direct() {
+      return locker.withLock(KEY, work);
+    }
+
     @GetMapping("/annotated")
-    Mono<String> endless() {
-      return work.lockedEndless();
+    Mono<String> annotated() {
+      return orders.single();
     }
 
-    @GetMapping(path = "/annotated/stream", produces = "text/event-stream")
+    @GetMapping("/read")
+    Mono<String> read() {
+      return orders.read();
+    }
+
+    @GetMapping("/cancellable")
+    Mono<String> cancellable() {
+      return orders.cancellable();
+    }
+
+    @GetMapping("/transaction")
+    Mono<String> transaction() {
+      return TransactionalOperator.create(transactions).transactional(orders.single());
+    }
+
+    @GetMapping("/unlocked")
+    Mono<String> unlocked() {
+      return work;
+    }
+
+    @GetMapping(path = "/stream", produces = "text/event-stream")
     Flux<String> stream() {
-      return work.lockedStream();
+      return orders.stream();
     }
 
-    @GetMapping("/annotated/finish")
-    Mono<String> finish() {
-      return work.lockedUntilDone();
+    @GetMapping("/list")
+    Mono<List<String>> list() {
+      return locker.withLockMany(KEY, work.flux()).collectList();
+    }
+
+    @GetMapping(path = "/lock-then-events", produces = "text/event-stream")
+    Flux<String> lockThenEvents() {
+      return locker.withLock(KEY, Mono.empty()).thenMany(work);
+    }
+
+    @GetMapping("/lock-then-locked-stream")
+    Flux<String> lockThenLockedStream() {
+      return locker.withLock("other", Mono.empty()).thenMany(locker.withLockMany(KEY, work.flux()));
     }
   }
 
-  private static WebApp app;
-
   @BeforeAll
   static void start(RedisServer server) {
-    app = WebApp.start(DisconnectApp.class, server, "monolock.ttl=" + TTL);
+    redis = server;
+    app = start("");
+  }
+
+  /** The time limits are so long that work which waits for one times out the test. */
+  private static WebApp start(String property) {
+    return WebApp.start(App.class, redis, "monolock.ttl=1h", "monolock.wait-at-most=1h", property);
+  }
+
+  @AfterEach
+  void assertNoLockRemains() {
+    eventually().until(() -> !isHeld() && locker().activity().isEmpty());
   }
 
   @AfterAll
@@ -132,33 +164,135 @@ class ClientDisconnectTest {
     app.close();
   }
 
-  private static boolean isHeld(RedisServer server) {
-    return server.commandAsLong("EXISTS", "order:42") == 1;
+  private static ReactiveLocker locker() {
+    return app.bean(ReactiveLocker.class);
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"/annotated", "/annotated/stream", "/functional"})
-  void clientDisconnectReleasesLockBeforeItExpires(String path, RedisServer server)
+  private static boolean isHeld() {
+    return redis.commandAsLong("EXISTS", KEY) == 1;
+  }
+
+  private void disconnectDuringStep(WebApp server, String path, Mono<String> handler)
       throws IOException {
-    Socket client = app.request(path);
-    await().atMost(TIMEOUT).until(() -> isHeld(server));
-    if (path.endsWith("/stream")) {
-      assertThat(client.getInputStream().read()).isPositive();
-    }
-    client.close();
-    await().atMost(TIMEOUT).until(() -> !isHeld(server));
+    work = handler;
+    Socket client = server.request(path);
+    step.awaitStart();
+    server.bean(Disconnects.class).close(List.of(client));
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"/annotated/finish", "/functional/finish"})
-  void finishOnCancelKeepsLockUntilWorkEnds(String path, RedisServer server) throws IOException {
-    Sinks.One<String> done = Sinks.one();
-    EndlessWork.done = done;
+  @ValueSource(
+      strings = {"/direct", "/functional", "/annotated", "/read", "/cancellable", "/transaction"})
+  void lockedWorkFinishesQuietly(String path, CapturedOutput output) throws IOException {
+    disconnectDuringStep(app, path, step.run().then(next.run()));
+
+    step.assertContinuesWhile(ClientDisconnectTest::isHeld);
+    step.complete();
+    next.assertContinuesWhile(ClientDisconnectTest::isHeld);
+    next.complete();
+
+    locker().drain().block();
+    assertThat(output).doesNotContain("WARN", "ERROR");
+  }
+
+  @Test
+  void requestContinuesAfterItsLockAndCanTakeAnother() throws IOException {
+    disconnectDuringStep(
+        app,
+        "/unlocked",
+        locker().withLock("other", Mono.empty()).then(step.run()).then(lockedNextStep()));
+
+    step.assertContinuesWhile(() -> true);
+    step.complete();
+    next.assertContinuesWhile(ClientDisconnectTest::isHeld);
+    next.complete();
+  }
+
+  private Mono<String> lockedNextStep() {
+    return locker().withLock(KEY, next.run());
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"/unlocked", "/stream", "/list", "/lock-then-events", "/lock-then-locked-stream"})
+  void streamOrUnlockedRequestIsCancelledAtOnce(String path) throws IOException {
+    disconnectDuringStep(app, path, step.run());
+
+    step.awaitCancellation();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/direct", "/annotated", "/transaction"})
+  void waiterIsCancelledAtOnce(String path) throws IOException {
+    work = step.run();
+    Lock holder = locker().acquire(KEY).block();
     Socket client = app.request(path);
-    await().atMost(TIMEOUT).until(() -> done.currentSubscriberCount() == 1);
-    client.close();
-    await().during(Duration.ofMillis(700)).until(() -> isHeld(server));
-    done.tryEmitValue("done");
-    await().atMost(TIMEOUT).until(() -> !isHeld(server));
+    eventually().until(() -> locker().activity().size() == 2);
+
+    app.bean(Disconnects.class).close(List.of(client));
+
+    eventually().until(() -> locker().activity().size() == 1);
+    holder.release().block();
+    assertThat(step.isRunning()).isFalse();
+  }
+
+  @Test
+  void ownTimeoutStillCancelsDirectCall() throws IOException {
+    disconnectDuringStep(app, "/unlocked", locker().withLock(KEY, step.run()).timeout(next.run()));
+
+    next.complete();
+
+    step.awaitCancellation();
+  }
+
+  @Test
+  void workThatOutlastsTtlIsCancelledWithWarning(CapturedOutput output) throws IOException {
+    Mono<String> locked = locker().withLock(KEY, Duration.ofSeconds(3), Mono.empty());
+    disconnectDuringStep(app, "/unlocked", locked.then(step.run()));
+
+    step.awaitCancellation();
+
+    eventually()
+        .untilAsserted(
+            () -> assertThat(output).contains("locked [order:42] was cancelled", "3000 ms"));
+  }
+
+  @Test
+  void failureThatNoClientReceivesIsLogged(CapturedOutput output) throws IOException {
+    disconnectDuringStep(app, "/direct", step.run());
+
+    step.fail(new ArithmeticException("card declined"));
+
+    eventually()
+        .untilAsserted(
+            () -> assertThat(output).contains("failed after it was cancelled", "card declined"));
+  }
+
+  @Test
+  void propertyLetsDisconnectCancelDirectCall() throws IOException {
+    try (WebApp server = start("monolock.web.finish-on-disconnect=false")) {
+      disconnectDuringStep(server, "/direct", step.run());
+
+      step.awaitCancellation();
+    }
+  }
+
+  @Test
+  void shutdownWaitsForRequestWhoseClientHasLeft() throws IOException {
+    WebApp server = start("spring.lifecycle.timeout-per-shutdown-phase=1h");
+    ReactiveLocker locker = server.bean(ReactiveLocker.class);
+    disconnectDuringStep(
+        server,
+        "/unlocked",
+        locker.withLock(KEY, Mono.empty()).then(step.run()).then(locker.withLock(KEY, next.run())));
+
+    var closed = CompletableFuture.runAsync(server::close, task -> new Thread(task).start());
+    locker.shutdownAnnounced().block();
+
+    step.assertContinuesWhile(() -> !closed.isDone());
+    step.complete();
+    next.assertContinuesWhile(ClientDisconnectTest::isHeld);
+    next.complete();
+    closed.join();
   }
 }

@@ -28,7 +28,9 @@ class ConfigurationMetadataTest {
   private static final Set<String> WITHOUT_DEFAULT =
       Set.of(
           "monolock.metadata",
+          "monolock.finish-on-cancel",
           "monolock.hold-until-commit",
+          "monolock.close-timeout",
           "monolock.hand-overs",
           "monolock.hand-over-time",
           "monolock.step-back",
@@ -94,6 +96,7 @@ class ConfigurationMetadataTest {
                 .filter(
                     option ->
                         !Set.of("token", "retry", "shared", "permits", "weight").contains(option))
+                .filter(derived -> !Set.of("initialTtl", "finishLimit").contains(derived))
                 .map(ConfigurationMetadataTest::property)
                 .toList())
         .contains(

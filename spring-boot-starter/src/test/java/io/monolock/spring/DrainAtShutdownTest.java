@@ -35,7 +35,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Schedulers;
 
-/** Running bodies get the close timeout while the application's clients are still open. */
+/** Running bodies get time to finish while the application's clients are still open. */
 @ExtendWith(RedisExtension.class)
 @Tag("thorough")
 class DrainAtShutdownTest {
@@ -51,7 +51,7 @@ class DrainAtShutdownTest {
       work.block();
     }
 
-    @Locked(key = "a", finishOnCancel = true)
+    @Locked(key = "a")
     Mono<?> one(Mono<?> work) {
       return work;
     }
@@ -61,7 +61,7 @@ class DrainAtShutdownTest {
       return work.flux();
     }
 
-    @Locked(key = "a", finishOnCancel = true)
+    @Locked(key = "a")
     CompletableFuture<?> future(Mono<?> work) {
       return work.toFuture();
     }
@@ -90,7 +90,7 @@ class DrainAtShutdownTest {
     }
   }
 
-  /** The timeouts are so long that any unnecessary wait times out the test. */
+  /** The timeout is so long that any unnecessary wait times out the test. */
   private static ConfigurableApplicationContext start(
       RedisServer redis, Class<?> bean, String... arguments) {
     return new SpringApplicationBuilder(Application.class, bean)
@@ -99,8 +99,7 @@ class DrainAtShutdownTest {
             "spring.main.banner-mode=off",
             "spring.data.redis.url=" + redis.uri(),
             "spring.lifecycle.timeout-per-shutdown-phase=1h",
-            "monolock.command-timeout=20s",
-            "monolock.close-timeout=1h")
+            "monolock.command-timeout=20s")
         .run(arguments);
   }
 
@@ -162,6 +161,24 @@ class DrainAtShutdownTest {
   }
 
   @Test
+  void waitOutlastsDefaultTimeoutOfClose(RedisServer redis) {
+    var application = start(redis, Transfers.class);
+    var factory = application.getBean(LettuceConnectionFactory.class);
+    Step step = new Step();
+    CompletableFuture<?> call = application.getBean(Transfers.class).one(step.run()).toFuture();
+    step.awaitStart();
+
+    var closed = CompletableFuture.runAsync(application::close, NEW_THREAD);
+    try {
+      Step.eventually().during(Duration.ofSeconds(6)).until(factory::isRunning);
+    } finally {
+      step.complete();
+    }
+
+    CompletableFuture.allOf(call, closed).join();
+  }
+
+  @Test
   void leadersAndEndlessStreamsAreNotAwaited(RedisServer redis) {
     var application = start(redis, Leader.class);
     var locker = application.getBean(ReactiveLocker.class);
@@ -187,7 +204,11 @@ class DrainAtShutdownTest {
     }
 
     @Scheduled(fixedRate = 3_600_000)
-    @Locked(key = "hourly-report", onBusy = Locked.OnBusy.SKIP, holdAtLeast = "30m")
+    @Locked(
+        key = "hourly-report",
+        onBusy = Locked.OnBusy.SKIP,
+        holdAtLeast = "30m",
+        finishOnCancel = false)
     public Mono<Void> write() {
       return Mono.<Void>never().doOnSubscribe(started::complete);
     }

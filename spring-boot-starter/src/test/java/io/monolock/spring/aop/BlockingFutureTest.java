@@ -35,7 +35,7 @@ class BlockingFutureTest {
   private final ReactiveLocker locker = application.getBean(ReactiveLocker.class);
 
   static class Reports {
-    @Locked(key = "a")
+    @Locked(key = "a", finishOnCancel = false)
     <T> CompletableFuture<T> write(Supplier<CompletableFuture<T>> work) {
       return work.get();
     }
@@ -49,7 +49,7 @@ class BlockingFutureTest {
       return work.get();
     }
 
-    @Locked(key = "a", onBusy = OnBusy.SKIP, interruptOnLoss = true)
+    @Locked(key = "a", onBusy = OnBusy.SKIP)
     Future<Boolean> writeUnlessBusy() {
       return CompletableFuture.completedFuture(BlockingLock.current().isPresent());
     }

@@ -39,7 +39,7 @@ class LockedFutureTest {
 
     final CompletableFuture<String> outcome = new CompletableFuture<>();
 
-    @Locked(keys = "'order:' + #id")
+    @Locked(keys = "'order:' + #id", finishOnCancel = false)
     CompletableFuture<String> pay(long id) {
       return outcome;
     }

@@ -48,7 +48,7 @@ class LockedTest {
     final Sinks.One<String> outcome = Sinks.one();
     final Sinks.Many<String> steps = Sinks.many().unicast().onBackpressureBuffer();
 
-    @Locked(keys = "'order:' + #id")
+    @Locked(keys = "'order:' + #id", finishOnCancel = false)
     Mono<String> pay(long id) {
       calls.incrementAndGet();
       return outcome.asMono();

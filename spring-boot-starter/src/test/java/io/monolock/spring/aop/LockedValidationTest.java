@@ -79,17 +79,9 @@ class LockedValidationTest {
     }
   }
 
-  static class InterruptsMono {
-    @Locked(key = "a", interruptOnLoss = true)
-    Mono<String> work() {
-      return Mono.empty();
-    }
-  }
-
   @Test
   void attributeIncompatibleWithReturnTypeIsRejected() {
     assertRejected(SkipsPrimitive.class, "count()", "int is never null");
-    assertRejected(InterruptsMono.class, "work()", "only to blocking methods");
   }
 
   static class ReturnsFuture {

@@ -59,30 +59,30 @@ class CancelDuringCommitTest {
 
   @EnableTransactionManagement
   static class Orders {
-    @Locked(key = "a")
+    @Locked(key = "a", finishOnCancel = false)
     @Transactional
     Mono<Void> pay(Mono<?> work) {
       return work.then();
     }
 
-    @Locked(key = "a")
+    @Locked(key = "a", finishOnCancel = false)
     @Transactional
     Flux<Integer> rows() {
       return Flux.just(1, 2);
     }
 
-    @Locked(key = "a")
+    @Locked(key = "a", finishOnCancel = false)
     @Transactional(propagation = Propagation.REQUIRES_NEW)
     Mono<Void> paySeparately() {
       return Mono.empty();
     }
 
-    @Locked(keys = "#p0")
+    @Locked(keys = "#p0", finishOnCancel = false)
     Mono<Void> lock(String key, Mono<?> work) {
       return work.then();
     }
 
-    @Locked(key = "a")
+    @Locked(key = "a", finishOnCancel = false)
     CompletableFuture<?> future(Mono<?> work) {
       return work.toFuture();
     }

@@ -86,7 +86,7 @@ class LockedJdbcTest {
       work.run();
     }
 
-    @Locked(key = "account", interruptOnLoss = true)
+    @Locked(key = "account")
     @Transactional
     void payInterruptibly(Work work) throws Exception {
       work.run();

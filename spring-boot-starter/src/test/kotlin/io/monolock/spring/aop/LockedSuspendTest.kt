@@ -30,7 +30,7 @@ import java.io.IOException
 import java.time.Duration
 import kotlin.coroutines.coroutineContext
 
-/** A locked suspend function holds its lock while it runs, and is cancelled with its caller. */
+/** A locked suspend function holds its lock while it runs. */
 class LockedSuspendTest {
   private val runner =
     Runners
@@ -43,7 +43,7 @@ class LockedSuspendTest {
     val outcome = CompletableDeferred<String>()
     val cancelled = CompletableDeferred<Unit>()
 
-    @Locked(keys = ["'order:' + #id"])
+    @Locked(keys = ["'order:' + #id"], finishOnCancel = [false])
     open suspend fun pay(id: Long): String {
       started.complete(Unit)
       try {

@@ -34,13 +34,13 @@ class NestingMatrixTest {
   private val plain = builder.timer(time).publishOn(time).build()
 
   open class Annotated {
-    @Locked(keys = ["#p0"])
+    @Locked(keys = ["#p0"], finishOnCancel = [false])
     open fun reactive(
       key: String,
       body: Mono<String>,
     ): Mono<String> = body
 
-    @Locked(keys = ["#p0"])
+    @Locked(keys = ["#p0"], finishOnCancel = [false])
     open suspend fun suspended(
       key: String,
       body: Mono<String>,

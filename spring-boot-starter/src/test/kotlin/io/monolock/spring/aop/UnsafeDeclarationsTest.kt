@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop
 
-import io.monolock.LockOptions
 import io.monolock.spring.Instances
 import io.monolock.spring.Locked
-import io.monolock.spring.LockerBuilderCustomizer
 import io.r2dbc.spi.ConnectionFactories
 import kotlinx.coroutines.flow.Flow
 import org.assertj.core.api.Assertions.assertThat
@@ -22,11 +20,9 @@ import org.springframework.http.ResponseEntity
 import org.springframework.r2dbc.connection.R2dbcTransactionManager
 import org.springframework.scheduling.annotation.Scheduled
 import org.springframework.transaction.annotation.EnableTransactionManagement
-import org.springframework.transaction.annotation.Propagation
 import org.springframework.transaction.annotation.Transactional
 import reactor.core.publisher.Flux
 import reactor.core.publisher.Mono
-import java.time.Duration
 import java.util.concurrent.CompletableFuture
 import java.util.concurrent.TimeUnit
 
@@ -43,47 +39,15 @@ class UnsafeDeclarationsTest {
   open class Payments {
     @Locked(key = "a")
     @Transactional
-    open fun mono(): Mono<Int> = Mono.empty()
+    open fun mono(): Mono<ResponseEntity<Flux<Int>>> = Mono.empty()
 
     @Locked(key = "a")
-    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    @Transactional
+    open suspend fun suspending(): ResponseEntity<Flow<Int>> = ResponseEntity.ok().build()
+
+    @Locked(key = "a")
+    @Transactional
     open fun flux(): Flux<Int> = Flux.empty()
-
-    @Locked(key = "a")
-    @Transactional(propagation = Propagation.NESTED)
-    open suspend fun suspending() = 1
-
-    @Locked(key = "a", finishOnCancel = [true])
-    @Transactional
-    open fun finishing(): Mono<Int> = Mono.empty()
-
-    @Locked(key = "a", finishOnCancel = [false])
-    @Transactional
-    open fun inner(): Mono<Int> = Mono.empty()
-
-    @Locked(key = "a")
-    @Transactional(readOnly = true)
-    open fun reading(): Mono<Int> = Mono.empty()
-
-    @Locked(key = "a")
-    @Transactional(propagation = Propagation.MANDATORY)
-    open fun mandatory(): Mono<Int> = Mono.empty()
-
-    @Locked(key = "a")
-    @Transactional(propagation = Propagation.SUPPORTS)
-    open fun supports(): Mono<Int> = Mono.empty()
-
-    @Locked(key = "a")
-    @Transactional(propagation = Propagation.NOT_SUPPORTED)
-    open fun notSupported(): Mono<Int> = Mono.empty()
-
-    @Locked(key = "a")
-    @Transactional(propagation = Propagation.NEVER)
-    open fun never(): Mono<Int> = Mono.empty()
-
-    @Locked(key = "a", permits = [5])
-    @Transactional
-    open fun throttled(): Mono<Int> = Mono.empty()
 
     @Locked(key = "a")
     open fun withoutTransaction(): Mono<Int> = Mono.empty()
@@ -131,50 +95,6 @@ class UnsafeDeclarationsTest {
       .filter {
         "WARN" in it
       }.mapNotNull { Regex("""@Locked on \S+\.(\w+)\(""").find(it)?.groupValues?.get(1) }
-
-  @Test
-  fun methodThatCanStartR2dbcTransactionNeedsFinishOnCancel(output: CapturedOutput) {
-    instances.start({ it.register(Database::class.java, Payments::class.java) })
-
-    assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "flux", "suspending")
-    assertThat(
-      output.all,
-    ).contains(
-      "cancelled-transaction",
-      "true if this method starts",
-      "false if it is called inside",
-    )
-  }
-
-  @ParameterizedTest
-  @ValueSource(booleans = [false, true])
-  fun propertySilencesThatWarning(
-    value: Boolean,
-    output: CapturedOutput,
-  ) {
-    instances.start({
-      it.register(Database::class.java, Payments::class.java)
-    }, "monolock.finishOnCancel=$value")
-
-    assertThat(output.warnedMethods()).isEmpty()
-  }
-
-  open class FinishingLocker {
-    @Bean
-    open fun customizer() =
-      LockerBuilderCustomizer {
-        it.defaults(LockOptions.of(Duration.ofSeconds(30)).finishOnCancel(true))
-      }
-  }
-
-  @Test
-  fun defaultOfLockerSilencesThatWarning(output: CapturedOutput) {
-    instances.start({
-      it.register(Database::class.java, Payments::class.java, FinishingLocker::class.java)
-    })
-
-    assertThat(output.warnedMethods()).isEmpty()
-  }
 
   @Test
   fun responseBodyMustNotBeLazy(output: CapturedOutput) {
@@ -238,7 +158,7 @@ class UnsafeDeclarationsTest {
     for (call in listOf(Payments::withoutTransaction, Payments::mono)) {
       call(application.getBean(type)).block()
 
-      assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "flux", "suspending")
+      assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "suspending")
     }
   }
 
@@ -271,6 +191,6 @@ class UnsafeDeclarationsTest {
     assertThat(application.beanFactory.containsSingleton("manager")).isFalse()
 
     application.getBean(Payments::class.java).withoutTransaction().block()
-    assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "flux", "suspending")
+    assertThat(output.warnedMethods()).containsExactlyInAnyOrder("mono", "suspending")
   }
 }

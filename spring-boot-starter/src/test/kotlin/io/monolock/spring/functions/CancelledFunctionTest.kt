@@ -553,7 +553,7 @@ class CancelledFunctionTest {
     open val work = SlowToStop()
 
     @Scheduled(fixedRate = 3_600_000)
-    @Locked(key = "nightly")
+    @Locked(key = "nightly", finishOnCancel = [false])
     open suspend fun run() = work.run()
   }
 

@@ -52,7 +52,7 @@ class Shop(
   }
 
   open class Orders {
-    @Locked(keys = ["#p0"])
+    @Locked(keys = ["#p0"], finishOnCancel = [false])
     open suspend fun locked(
       key: String,
       body: Body,
@@ -70,7 +70,7 @@ class Shop(
       body: Body,
     ) = body()
 
-    @Locked(keys = ["#p0"], onBusy = Locked.OnBusy.SKIP)
+    @Locked(keys = ["#p0"], onBusy = Locked.OnBusy.SKIP, finishOnCancel = [false])
     open suspend fun skipping(
       key: String,
       body: Body,
@@ -83,7 +83,7 @@ class Shop(
       body: Body,
     ) = body()
 
-    @Locked(keys = ["#p0"])
+    @Locked(keys = ["#p0"], finishOnCancel = [false])
     @Cacheable("orders", sync = true)
     open suspend fun cached(
       key: String,
@@ -106,7 +106,7 @@ class Shop(
   }
 
   interface Port {
-    @Locked(keys = ["#p0"])
+    @Locked(keys = ["#p0"], finishOnCancel = [false])
     suspend fun locked(
       key: String,
       body: Body,

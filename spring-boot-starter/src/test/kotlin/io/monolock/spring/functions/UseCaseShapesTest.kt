@@ -46,7 +46,7 @@ class UseCaseShapesTest {
 
   @Component("pay")
   open class Pay : suspend (Id, Body) -> Unit {
-    @Locked(keys = ["#p0"])
+    @Locked(keys = ["#p0"], finishOnCancel = [false])
     override suspend fun invoke(
       p1: Id,
       p2: Body,
