@@ -24,7 +24,6 @@ import reactor.core.publisher.Mono
 import java.util.concurrent.ConcurrentHashMap
 import java.util.concurrent.ConcurrentLinkedQueue
 import java.util.function.LongFunction
-import kotlin.time.Duration.Companion.seconds
 
 /** The README's forms, without options, under clients that disconnect and then retry. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -56,7 +55,7 @@ class DisconnectingClientsTest {
     @GetMapping("/kotlin/{id}")
     suspend fun pay(
       @PathVariable id: Long,
-    ) = locker.suspending().withLock("order:$id", 10.seconds) { ledger.apply(id).awaitSingle() }
+    ) = locker.suspending().withLock("order:$id") { ledger.apply(id).awaitSingle() }
   }
 
   @EnableAutoConfiguration
