@@ -9,6 +9,7 @@ import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.delay
+import kotlinx.coroutines.flow.flowOf
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.supervisorScope
@@ -17,6 +18,7 @@ import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import reactor.core.publisher.Mono
 import kotlin.test.assertFailsWith
+import kotlin.time.Duration
 import kotlin.time.Duration.Companion.hours
 import kotlin.time.Duration.Companion.minutes
 import kotlin.time.Duration.Companion.seconds
@@ -41,6 +43,43 @@ class CoroutineLockLossTest {
       assertThat(loss.suppressed).isEmpty()
       assertThat(cancelled).containsExactlyInAnyOrder("child", "block")
       assertThat(env.time.elapsed()).isLessThan(TTL)
+    }
+
+  @Test
+  fun withLockFailsIfReleaseFindsKeyGone() =
+    assertLossAtRelease { env -> env.locker.withLock("a", TTL) { env.forceRelease("a") } }
+
+  @Test
+  fun tryWithLockFailsIfReleaseFindsKeyGone() =
+    assertLossAtRelease { env -> env.locker.tryWithLock("a", TTL) { env.forceRelease("a") } }
+
+  @Test
+  fun flowFailsIfReleaseFindsKeyGone() =
+    assertLossAtRelease { env ->
+      flowOf(1).withLock(env.locker, "a", TTL).collect { env.forceRelease("a") }
+    }
+
+  /** No time passes, so no refresh can have found the loss. */
+  private fun assertLossAtRelease(scope: suspend (TestScopeLocker) -> Unit) =
+    runLockTest { env ->
+      val loss = assertFailsWith<LockLostException> { scope(env) }
+
+      assertThat(loss.keys()).containsExactly("a")
+      assertThat(env.time.elapsed()).isEqualTo(Duration.ZERO)
+    }
+
+  @Test
+  fun lossAtReleaseIsSuppressedInBlockFailure() =
+    runLockTest { env ->
+      val failure =
+        assertFailsWith<ArithmeticException> {
+          env.locker.withLock("a", TTL) {
+            env.forceRelease("a")
+            throw ArithmeticException()
+          }
+        }
+
+      assertThat(failure.suppressed).singleElement().isInstanceOf(LockLostException::class.java)
     }
 
   private suspend fun recordCancellation(

@@ -252,7 +252,6 @@ class WithLockTest {
       listOf(
         Mono.error<Any>(StoreFailure(StoreProblem.Reason.PERMISSION, false, "no", null)),
         Mono.error<Any>(StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "no", null)),
-        Mono.just(false),
         Mono.never<Any>(),
       )
   }
