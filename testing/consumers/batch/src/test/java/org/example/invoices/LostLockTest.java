@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -196,10 +197,10 @@ class LostLockTest {
     }
   }
 
-  /** The extension finds the key missing, as the next refresh would. */
+  /** The extension finds the key missing, as the next refresh would. Its wait ignores interrupts. */
   private void loseLock() {
     redis.command("FLUSHALL");
-    launcher.lock().reactive().extend(Duration.ofMinutes(1)).onErrorComplete().block();
+    launcher.lock().reactive().extend(Duration.ofMinutes(1)).onErrorComplete().toFuture().join();
   }
 
   private List<String> statuses() {
@@ -228,6 +229,32 @@ class LostLockTest {
 
     assertRestartCompletes();
     assertThat(written()).containsExactly(1, 2, 3, 4, 5, 6);
+  }
+
+  @Test
+  void interruptedStepFailsJob() throws Exception {
+    AtomicBoolean outlivedLock = new AtomicBoolean();
+    var step =
+        new StepBuilder("wait", jobs)
+            .tasklet(
+                (contribution, chunk) -> {
+                  if (losesLock) {
+                    loseLock();
+                    Thread.sleep(60_000);
+                    outlivedLock.set(true);
+                  }
+                  return null; // Finished
+                },
+                manager)
+            .build();
+    register((AbstractJob) new JobBuilder("invoices", jobs).start(step).build());
+
+    assertThatThrownBy(() -> launcher.launch(() -> operator.start("invoices", new Properties())))
+        .isInstanceOf(LockLostException.class);
+    assertThat(outlivedLock).isFalse();
+    assertThat(statuses()).containsExactly("FAILED");
+
+    assertRestartCompletes();
   }
 
   private long onlyExecution() {
@@ -338,6 +365,8 @@ class LostLockTest {
     Runnable commit = () -> new TransactionTemplate(manager).executeWithoutResult(any -> write(1));
     Callable<Void> work =
         () -> {
+          // After an interrupt, the loss would hide a failed assertion.
+          BlockingLock.allowInterrupts(false);
           loseLock();
           for (int i = 0; i < 3; i++) {
             assertThatThrownBy(commit::run).isInstanceOf(LockLostException.class);
