@@ -51,13 +51,14 @@ class ExecutableJarTest {
   @ParameterizedTest(name = "lazy initialization: {0}")
   @ValueSource(booleans = {false, true})
   void applicationWorksFromStartToSigterm(boolean lazy) throws Exception {
-    first = launch(lazy);
-    second = launch(lazy);
+    first = launch(lazy, true);
+    second = launch(lazy, false);
     first.awaitStarted(TIMEOUT);
     second.awaitStarted(TIMEOUT);
 
     assertRequestsExcludeEachOther(41);
     assertRetryWaitsForCancelledSuspendHandler(44);
+    assertPaymentFinishesAfterDisconnect(45);
     assertJobRunsInOneProcessAtATime();
     assertLockSurvivesRedisRestart(42);
     for (PaymentService service : List.of(first, second)) {
@@ -69,13 +70,14 @@ class ExecutableJarTest {
   }
 
   /** With more processors, Reactor has more threads that it starts only on demand. */
-  private PaymentService launch(boolean lazy) throws IOException {
+  private PaymentService launch(boolean lazy, boolean finishesOnDisconnect) throws IOException {
     List<String> program =
         List.of(
             "-XX:ActiveProcessorCount=8",
             "-jar",
             "target/billing.jar",
-            "--spring.main.lazy-initialization=" + lazy);
+            "--spring.main.lazy-initialization=" + lazy,
+            "--monolock.web.finish-on-disconnect=" + finishesOnDisconnect);
     return new PaymentService(JDK, project, program, redis.uri(), gateway.url(), Duration.ZERO);
   }
 
@@ -96,19 +98,32 @@ class ExecutableJarTest {
   @SuppressWarnings("try")
   private void assertRetryWaitsForCancelledSuspendHandler(long order) throws Exception {
     String route = "/orders/" + order + "/checkout";
-    try (var connection = first.postOnOwnConnection(route)) {
+    try (var connection = second.postOnOwnConnection(route)) {
       awaitCharge(order);
     }
     await()
         .atMost(TIMEOUT)
-        .until(() -> first.log().contains("Checkout " + order + " was cancelled"));
-    assertBusy(second, order);
+        .until(() -> second.log().contains("Checkout " + order + " was cancelled"));
+    assertBusy(first, order);
 
-    CompletableFuture<Integer> retry = second.post(route);
+    CompletableFuture<Integer> retry = first.post(route);
+    gateway.answer(order);
+
+    assertThat(resultOf(retry)).as(first::log).isEqualTo(200);
+    assertThat(consecutivePayments(order)).isEqualTo(2);
+  }
+
+  @SuppressWarnings("try")
+  private void assertPaymentFinishesAfterDisconnect(long order) throws Exception {
+    try (var connection = first.postOnOwnConnection(PaymentService.paymentRoute(order))) {
+      awaitCharge(order);
+    }
+    CompletableFuture<Integer> retry = second.pay(order);
+    assertBusy(second, order);
     gateway.answer(order);
 
     assertThat(resultOf(retry)).as(second::log).isEqualTo(200);
-    assertThat(consecutivePayments(order)).isEqualTo(2);
+    assertThat(gateway.chargesWhileUnpaid(order)).isOne();
   }
 
   /** The first run waits for the gateway until the other process has skipped a run. */

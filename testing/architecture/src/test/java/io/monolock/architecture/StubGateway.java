@@ -59,6 +59,11 @@ final class StubGateway implements AutoCloseable {
     return calls.stream().filter(path -> orderOf(path) == order).toList();
   }
 
+  /** Counts the charges before the first receipt, after which an order is known to be paid. */
+  long chargesWhileUnpaid(long order) {
+    return calls(order).stream().takeWhile(path -> path.startsWith("/charge/")).count();
+  }
+
   /** Answers an order's pending calls and all its later ones. */
   void answer(long order) {
     replyFor(order).complete("paid");

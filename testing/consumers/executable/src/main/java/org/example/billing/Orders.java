@@ -20,7 +20,7 @@ class Orders {
   }
 
   @PostMapping("/orders/{id}/payment")
-  @Locked(keys = "'order:' + #id", finishOnCancel = true)
+  @Locked(keys = "'order:' + #id")
   Mono<String> pay(@PathVariable long id) {
     return gateway.pay(id);
   }

@@ -10,13 +10,13 @@ import org.springframework.web.bind.annotation.PostMapping
 import org.springframework.web.bind.annotation.RestController
 import kotlin.coroutines.cancellation.CancellationException
 
-/** Pays in a blocking call, which a disconnect cannot stop. */
+/** Pays in a blocking call, which a cancellation cannot stop. */
 @RestController
 internal open class Checkout(
   private val gateway: Gateway,
 ) {
   @PostMapping("/orders/{id}/checkout")
-  @Locked(keys = ["'order:' + #id"])
+  @Locked(keys = ["'order:' + #id"], finishOnCancel = false)
   open suspend fun checkOut(
     @PathVariable id: Long,
   ): String? =
