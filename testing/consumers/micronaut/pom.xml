@@ -18,7 +18,7 @@
   <dependencies>
     <dependency>
       <groupId>io.monolock</groupId>
-      <artifactId>monolock-core</artifactId>
+      <artifactId>monolock-reactor-adapter</artifactId>
       <version>${monolock.version}</version>
     </dependency>
     <dependency>

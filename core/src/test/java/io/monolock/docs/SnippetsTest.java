@@ -90,6 +90,7 @@ class SnippetsTest {
     "getting-started.md, Write a first program",
     "getting-started.md, Lock a WebFlux handler",
     "kotlin.md, With Spring",
+    "without-spring.md, Reactor Netty",
     "without-spring.md, Ktor",
     "without-spring.md, Micronaut",
     "without-spring.md, Quarkus"

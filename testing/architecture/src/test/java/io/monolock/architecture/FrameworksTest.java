@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("thorough")
 @Tag("full")
 @ParameterizedClass
-@CsvSource({"ktor, netty", "ktor, cio", "micronaut, netty", "quarkus, vertx"})
+@CsvSource({"netty, netty", "ktor, netty", "ktor, cio", "micronaut, netty", "quarkus, vertx"})
 class FrameworksTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -58,7 +58,7 @@ class FrameworksTest {
   @BeforeAll
   static void build() throws Exception {
     ConsumerProjects projects = ConsumerProjects.ofThisBuild("frameworks");
-    for (String name : List.of("ktor", "micronaut", "quarkus")) {
+    for (String name : List.of("netty", "ktor", "micronaut", "quarkus")) {
       Path project = projects.copy(name);
       projects.build(project, "verify");
       PROJECTS.put(name, project);
@@ -117,27 +117,37 @@ class FrameworksTest {
   }
 
   @Test
-  void paymentKeepsItsKeyAndFinishesAfterDisconnect() throws Exception {
-    disconnectDuring(PaymentService.paymentRoute(42));
+  void orderIsChargedOnceIfClientDisconnectsAndRetries() throws Exception {
+    disconnectDuringPayment();
+    List<CompletableFuture<Integer>> retries = List.of(payWhenFree(first), payWhenFree(second));
+    assertThat(statusOf(second.pay(42))).as(first::log).isEqualTo(423);
 
-    assertKeyStaysBusyUntilPaymentFinishes();
+    gateway.answer(42);
+
+    for (CompletableFuture<Integer> retry : retries) {
+      assertThat(statusOf(retry)).isEqualTo(200);
+    }
+    assertThat(gateway.chargesWhileUnpaid(42)).isOne();
   }
 
   @Test
-  void disconnectCancelsOtherWorkExceptOnMicronaut() throws Exception {
-    disconnectDuring("/quotes/42");
+  @SuppressWarnings("try")
+  void disconnectEndsWaitForLock() throws Exception {
+    assumeFalse(framework.equals("micronaut"), "This server does not cancel a request");
+    redis.command("SET", "lock:order:42", "another holder", "EX", "3600");
 
-    if (framework.equals("micronaut")) {
-      assertKeyStaysBusyUntilPaymentFinishes();
-    } else {
-      await().atMost(TIMEOUT).until(() -> redis.commandAsLong("EXISTS", "lock:order:42") == 0);
-      gateway.answer(42);
-      assertThat(statusOf(second.pay(42))).isEqualTo(200);
-      assertThat(gateway.calls(42)).containsExactly("/charge/42", "/charge/42", "/receipt/42");
+    try (Socket connection = first.postOnOwnConnection("/quotes/42")) {
+      awaitLockCalls(1);
     }
+
+    awaitLockCalls(0);
   }
 
-  /** The drain ends at the release, which a response can follow at once or after further work. */
+  private void awaitLockCalls(int count) {
+    await().atMost(TIMEOUT).until(() -> first.get("/quotes/calls").get(), ("" + count)::equals);
+  }
+
+  /** A drain can end at the release, which a response follows at once or after further work. */
   @ParameterizedTest
   @ValueSource(ints = {0, 3})
   void paymentFinishesAndIsAnsweredAfterSigterm(int secondsAfterRelease) throws Exception {
@@ -176,7 +186,7 @@ class FrameworksTest {
   /** A server's graceful shutdown waits only for requests whose client is still there. */
   @Test
   void paymentFinishesAfterDisconnectAndSigterm() throws Exception {
-    disconnectDuring(PaymentService.paymentRoute(42));
+    disconnectDuringPayment();
     assertThat(statusOf(second.pay(42))).isEqualTo(423);
 
     assertPaymentSurvivesSigterm();
@@ -189,8 +199,8 @@ class FrameworksTest {
     assertThat(statusOf(first.post("/quotes/on-own-thread"))).isEqualTo(200);
   }
 
-  private void disconnectDuring(String route) throws IOException {
-    Socket connection = first.postOnOwnConnection(route);
+  private void disconnectDuringPayment() throws IOException {
+    Socket connection = first.postOnOwnConnection(PaymentService.paymentRoute(42));
     try {
       awaitCharge(42);
     } finally {
@@ -210,7 +220,8 @@ class FrameworksTest {
     }
     assertKeyStaysBusyUntilPaymentFinishes();
     await().atMost(TIMEOUT).until(first::hasExited);
-    assertThat(first.log()).doesNotContain("is still running", "was shut down while");
+    assertThat(first.log())
+        .doesNotContain("is still running", "was shut down while", "after it was cancelled");
   }
 
   private void assertKeyStaysBusyUntilPaymentFinishes() throws Exception {

@@ -10,6 +10,7 @@ import io.ktor.server.engine.connector
 import io.ktor.server.engine.embeddedServer
 import io.ktor.server.netty.Netty
 import io.ktor.server.response.respond
+import io.ktor.server.routing.get
 import io.ktor.server.routing.post
 import io.ktor.server.routing.routing
 import kotlinx.coroutines.delay
@@ -18,6 +19,7 @@ import java.net.URI
 import java.net.http.HttpClient
 import java.net.http.HttpRequest
 import java.net.http.HttpResponse.BodyHandlers
+import java.time.Duration
 
 private val gateway = HttpClient.newHttpClient()
 
@@ -42,8 +44,11 @@ fun main() {
     val locker = locker(System.getProperty("locks.url"))
     orders(locker, ::charge)
     install(SlowResponses)
-    // A route without finishOnCancel.
-    routing { post("/quotes/42") { call.respond(locker.withLock("order:42") { charge(42) }) } }
+    val patient = locker.reactive.defaults().waitAtMost(Duration.ofHours(1))
+    routing {
+      post("/quotes/42") { call.respond(locker.withLock("order:42", patient) { "12.50" }) }
+      get("/quotes/calls") { call.respond("${locker.reactive.activity().size}") }
+    }
   }.start(wait = true)
 }
 

@@ -15,7 +15,7 @@ import reactor.core.publisher.Mono;
 record Orders(ReactiveLocker locker, Payments payments) {
   @Post("/{id}/payment")
   Mono<String> pay(long id) {
-    LockOptions options = locker.defaults().waitAtMost(Duration.ofSeconds(2)).finishOnCancel(true);
+    LockOptions options = locker.defaults().waitAtMost(Duration.ofSeconds(2));
     return locker.withLock(
         "order:" + id, options, lock -> payments.chargeOnce(id).timeout(Duration.ofSeconds(30)));
   }

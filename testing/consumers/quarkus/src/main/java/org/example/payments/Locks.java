@@ -34,8 +34,7 @@ class Locks {
     Executor onContext =
         context == null ? Runnable::run : task -> context.runOnContext(ignored -> task.run());
     Uni<T> work = Uni.createFrom().<T>deferred(body).runSubscriptionOn(onContext);
-    Mono<T> locked =
-        locker.withLock(key, options, Mono.fromFuture(work::subscribeAsCompletionStage));
+    Mono<T> locked = locker.withLockFuture(key, options, work::subscribeAsCompletionStage);
     return Uni.createFrom().completionStage(locked::toFuture).emitOn(onContext);
   }
 

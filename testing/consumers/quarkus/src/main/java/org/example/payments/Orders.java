@@ -16,8 +16,7 @@ public class Orders {
   @POST
   @Path("/{id}/payment")
   public Uni<String> pay(long id) {
-    LockOptions options =
-        locks.locker.defaults().waitAtMost(Duration.ofSeconds(2)).finishOnCancel(true);
+    LockOptions options = locks.locker.defaults().waitAtMost(Duration.ofSeconds(2));
     return locks.withLock(
         "order:" + id,
         options,

@@ -1,21 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package org.example.payments;
 
+import io.monolock.LockOptions;
 import io.smallrye.mutiny.Uni;
 import jakarta.inject.Inject;
+import jakarta.ws.rs.GET;
 import jakarta.ws.rs.POST;
 import jakarta.ws.rs.Path;
+import java.time.Duration;
 
-/** Routes without finishOnCancel. */
+/** Routes that show what happens to a waiting request, and to one without a Vert.x context. */
 @Path("/quotes")
 public class Quotes {
   @Inject Locks locks;
-  @Inject Orders.Payments payments;
 
   @POST
   @Path("/{id}")
   public Uni<String> quote(long id) {
-    return locks.withLock("order:" + id, locks.locker.defaults(), () -> payments.chargeOnce(id));
+    LockOptions patient = locks.locker.defaults().waitAtMost(Duration.ofHours(1));
+    return locks.withLock("order:" + id, patient, () -> Uni.createFrom().item("12.50"));
+  }
+
+  @GET
+  @Path("/calls")
+  public String calls() {
+    return String.valueOf(locks.locker.activity().size());
   }
 
   @POST
