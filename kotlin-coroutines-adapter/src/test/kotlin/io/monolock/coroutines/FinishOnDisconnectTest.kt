@@ -167,7 +167,14 @@ class FinishOnDisconnectTest {
   @Test
   fun lockedFlowIsCancelledAtOnce() =
     runLockTest { env ->
-      disconnectDuring { flow<Int> { awaitCancellation() }.withLock(env.locker, "a", TTL).collect() }
+      disconnectDuring {
+        flow<Int> { awaitCancellation() }
+          .withLock(
+            env.locker,
+            "a",
+            TTL,
+          ).collect()
+      }
 
       assertThat(env.time.elapsed()).isEqualTo(1.seconds)
       assertThat(env.isFree("a")).isTrue()

@@ -197,7 +197,9 @@ class LostLockTest {
     }
   }
 
-  /** The extension finds the key missing, as the next refresh would. Its wait ignores interrupts. */
+  /**
+   * The extension finds the key missing, as the next refresh would. Its wait ignores interrupts.
+   */
   private void loseLock() {
     redis.command("FLUSHALL");
     launcher.lock().reactive().extend(Duration.ofMinutes(1)).onErrorComplete().toFuture().join();
