@@ -16,7 +16,7 @@ internal open class Checkout(
   private val gateway: Gateway,
 ) {
   @PostMapping("/orders/{id}/checkout")
-  @Locked(keys = ["'order:' + #id"], finishOnCancel = false)
+  @Locked(keys = ["'order:' + #id"], finishOnCancel = [false])
   open suspend fun checkOut(
     @PathVariable id: Long,
   ): String? =
