@@ -3,11 +3,11 @@ package io.monolock.spring.docs
 
 import io.monolock.LockActivity
 import io.monolock.ReactiveLocker
-import io.monolock.coroutines.suspending
 import io.monolock.spring.Disconnects
 import io.monolock.spring.Step
 import io.monolock.spring.Step.eventually
 import io.monolock.spring.WebApp
+import io.monolock.spring.docs.payment.Snippets.Receipt
 import io.monolock.test.RedisServer
 import kotlinx.coroutines.reactor.awaitSingle
 import org.assertj.core.api.Assertions.assertThat
@@ -21,45 +21,61 @@ import org.springframework.web.bind.annotation.GetMapping
 import org.springframework.web.bind.annotation.PathVariable
 import org.springframework.web.bind.annotation.RestController
 import reactor.core.publisher.Mono
+import java.time.Duration
 import java.util.concurrent.ConcurrentHashMap
 import java.util.concurrent.ConcurrentLinkedQueue
 import java.util.function.LongFunction
+import io.monolock.spring.docs.payment.Snippets.Readme as JavaExample
+import io.monolock.spring.docs.payments.Readme as KotlinExample
 
 /** The README's forms, without options, under clients that disconnect and then retry. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class DisconnectingClientsTest {
   /** Like a remote gateway, it charges even if its caller leaves before the reply. */
-  class Ledger : LongFunction<Mono<String>> {
+  class Ledger : LongFunction<Mono<Receipt>> {
     val charges = ConcurrentLinkedQueue<Long>()
     val paid: MutableSet<Long> = ConcurrentHashMap.newKeySet()
 
     @Volatile
     var reply = Step()
 
-    override fun apply(order: Long): Mono<String> =
+    override fun apply(order: Long): Mono<Receipt> =
       Mono.defer {
         if (order in paid) {
-          Mono.just("paid")
+          Mono.just(Receipt(order))
         } else {
           charges.add(order)
-          reply.run().doOnNext { paid.add(order) }.thenReturn("paid")
+          reply.run().doOnNext { paid.add(order) }.thenReturn(Receipt(order))
         }
       }
   }
 
   @RestController
-  class KotlinPayments(
+  class Payments(
     private val locker: ReactiveLocker,
     private val ledger: Ledger,
+    private val java: JavaExample,
   ) {
-    @GetMapping("/kotlin/{id}")
-    suspend fun pay(
+    private val kotlin = KotlinExample(locker) { ledger.apply(it).awaitSingle() }
+
+    @GetMapping("/direct/{id}")
+    fun direct(
       @PathVariable id: Long,
-    ) = locker.suspending().withLock("order:$id") { ledger.apply(id).awaitSingle() }
+    ) = locker.withLock("order:$id", Duration.ofSeconds(30), ledger.apply(id))
+
+    @GetMapping("/annotated/{id}")
+    fun annotated(
+      @PathVariable id: Long,
+    ) = java.pay(id)
+
+    @GetMapping("/kotlin/{id}")
+    suspend fun suspending(
+      @PathVariable id: Long,
+    ) = kotlin.pay(id)
   }
 
   @EnableAutoConfiguration
-  @Import(Ledger::class, JavaPayments::class, KotlinPayments::class, Disconnects::class)
+  @Import(Ledger::class, JavaExample::class, Payments::class, Disconnects::class)
   class Application
 
   private val redis = RedisServer.start()
@@ -88,7 +104,7 @@ class DisconnectingClientsTest {
     ledger.reply.complete()
 
     assertThat(retries.map { socket -> socket.use { it.getInputStream().reader().readText() } })
-      .allSatisfy { assertThat(it).contains("200 OK", "paid") }
+      .allSatisfy { assertThat(it).contains("200 OK", "order") }
     assertThat(ledger.charges).containsExactlyInAnyOrderElementsOf(orders)
   }
 }
