@@ -3,6 +3,7 @@ package io.monolock.spring;
 
 import static io.monolock.spring.Step.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.InstanceOfAssertFactories.THROWABLE;
 import static org.springframework.web.reactive.function.server.RequestPredicates.GET;
 import static org.springframework.web.reactive.function.server.RouterFunctions.route;
 
@@ -15,7 +16,10 @@ import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -23,18 +27,26 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
+import org.springframework.core.Ordered;
+import org.springframework.core.annotation.Order;
 import org.springframework.r2dbc.connection.R2dbcTransactionManager;
 import org.springframework.transaction.reactive.TransactionalOperator;
 import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.PostMapping;
+import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.reactive.function.server.RouterFunction;
 import org.springframework.web.reactive.function.server.ServerResponse;
+import org.springframework.web.server.ServerWebExchange;
+import org.springframework.web.server.WebFilter;
+import org.springframework.web.server.WebFilterChain;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -44,6 +56,7 @@ import reactor.core.publisher.Mono;
 class ClientDisconnectTest {
 
   private static final String KEY = "order:42";
+  private static final String FORM = "application/x-www-form-urlencoded";
 
   private static volatile Mono<String> work = Mono.empty();
   private static WebApp app;
@@ -53,7 +66,7 @@ class ClientDisconnectTest {
   private final Step next = new Step();
 
   @EnableAutoConfiguration
-  @Import({Orders.class, Endpoints.class, Disconnects.class})
+  @Import({Orders.class, Endpoints.class, Uploads.class, FirstFilter.class, Disconnects.class})
   static class App {
     @Bean
     R2dbcTransactionManager transactions() {
@@ -87,6 +100,45 @@ class ClientDisconnectTest {
     @Locked(key = KEY)
     Flux<String> stream() {
       return Flux.concat(Mono.just("first"), work);
+    }
+  }
+
+  /** Reads a request's content under a lock, after the test's work. */
+  @RestController
+  record Uploads(ReactiveLocker locker) {
+    static final BlockingQueue<Object> OUTCOMES = new LinkedBlockingQueue<>();
+
+    @PostMapping("/items")
+    Mono<Void> items(@RequestBody(required = false) Flux<Item> items) {
+      return store(items.count());
+    }
+
+    @PostMapping("/form")
+    Mono<Void> form(ServerWebExchange exchange) {
+      return store(exchange.getFormData().map(Map::size));
+    }
+
+    @PostMapping("/form-read-twice")
+    Mono<Void> formReadTwice(ServerWebExchange exchange) {
+      return exchange.getFormData().then(form(exchange));
+    }
+
+    private Mono<Void> store(Mono<?> size) {
+      return locker
+          .withLock(KEY, work.then(size.doOnNext(OUTCOMES::add).doOnError(OUTCOMES::add)))
+          .then();
+    }
+  }
+
+  record Item(int id) {}
+
+  @Order(Ordered.HIGHEST_PRECEDENCE)
+  record FirstFilter(ReactiveLocker locker) implements WebFilter {
+    @Override
+    public Mono<Void> filter(ServerWebExchange exchange, WebFilterChain chain) {
+      return exchange.getRequest().getPath().value().equals("/first-filter")
+          ? locker.withLock(KEY, work).then()
+          : chain.filter(exchange);
     }
   }
 
@@ -125,6 +177,12 @@ class ClientDisconnectTest {
     @GetMapping(path = "/stream", produces = "text/event-stream")
     Flux<String> stream() {
       return orders.stream();
+    }
+
+    @GetMapping(path = "/manual-stream", produces = "text/event-stream")
+    Flux<String> manualStream() {
+      return Flux.usingWhen(
+          locker.acquire(KEY), lock -> work.takeUntilOther(lock.keepAlive()), Lock::release);
     }
 
     @GetMapping("/list")
@@ -182,8 +240,17 @@ class ClientDisconnectTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"/direct", "/functional", "/annotated", "/read", "/cancellable", "/transaction"})
+      strings = {
+        "/direct",
+        "/functional",
+        "/annotated",
+        "/read",
+        "/cancellable",
+        "/transaction",
+        "/first-filter"
+      })
   void lockedWorkFinishesQuietly(String path, CapturedOutput output) throws IOException {
+    int earlier = output.length();
     disconnectDuringStep(app, path, step.run().then(next.run()));
 
     step.assertContinuesWhile(ClientDisconnectTest::isHeld);
@@ -192,7 +259,7 @@ class ClientDisconnectTest {
     next.complete();
 
     locker().drain().block();
-    assertThat(output).doesNotContain("WARN", "ERROR");
+    assertThat(output.getAll().substring(earlier)).doesNotContain("WARN", "ERROR");
   }
 
   @Test
@@ -214,7 +281,14 @@ class ClientDisconnectTest {
 
   @ParameterizedTest
   @ValueSource(
-      strings = {"/unlocked", "/stream", "/list", "/lock-then-events", "/lock-then-locked-stream"})
+      strings = {
+        "/unlocked",
+        "/stream",
+        "/manual-stream",
+        "/list",
+        "/lock-then-events",
+        "/lock-then-locked-stream"
+      })
   void streamOrUnlockedRequestIsCancelledAtOnce(String path) throws IOException {
     disconnectDuringStep(app, path, step.run());
 
@@ -234,6 +308,28 @@ class ClientDisconnectTest {
     eventually().until(() -> locker().activity().size() == 1);
     holder.release().block();
     assertThat(step.isRunning()).isFalse();
+  }
+
+  private Object readAfterDisconnect(String path, String type, String body) throws Exception {
+    work = step.run();
+    Socket client = app.post(path, type, body);
+    step.awaitStart();
+    app.bean(Disconnects.class).close(List.of(client));
+    step.complete();
+    return Uploads.OUTCOMES.take();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"/items, application/json, [{\"id\":1}]", "/form, " + FORM + ", id=1"})
+  void unreadBodyIsNotTakenForEmpty(String path, String type, String body) throws Exception {
+    assertThat(readAfterDisconnect(path, type, body))
+        .asInstanceOf(THROWABLE)
+        .hasStackTraceContaining("Read the body before taking a lock");
+  }
+
+  @Test
+  void formThatWasReadInTimeStaysAvailable() throws Exception {
+    assertThat(readAfterDisconnect("/form-read-twice", FORM, "id=1")).isEqualTo(1);
   }
 
   @Test

@@ -78,9 +78,19 @@ public final class WebApp implements AutoCloseable {
 
   /** Sends a GET request over a new connection, which the caller must close. */
   public Socket request(String path) throws IOException {
+    return send("GET " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+  }
+
+  /** Sends a POST request over a new connection, which the caller must close. */
+  public Socket post(String path, String contentType, String body) throws IOException {
+    return send(
+        "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: %s\r\nContent-Length: %s\r\n\r\n%s"
+            .formatted(path, contentType, body.length(), body));
+  }
+
+  private Socket send(String request) throws IOException {
     Socket socket = new Socket("localhost", port);
     socket.setSoTimeout(20_000);
-    String request = "GET " + path + " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
     return socket;
   }

@@ -222,11 +222,9 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
     return keepsLock && !stopped;
   }
 
-  /** Returns whether a finisher protects this body itself, not only a body around it. */
+  /** Returns whether a finisher protects this body, or the work that it is part of. */
   boolean survivesCancellation() {
-    return finisher != null
-        && (outer == null || outer.finisher != finisher)
-        && finisher.isProtecting();
+    return finisher != null && finisher.isProtecting();
   }
 
   void onLockEnded() {

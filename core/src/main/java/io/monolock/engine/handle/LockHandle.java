@@ -72,15 +72,20 @@ public final class LockHandle implements Lock, HoldListener {
   }
 
   private void protectRequest() {
-    countInRequest(1);
-    if (request != null && !isForStream()) {
-      request.protect(keys(), hold.options().ttl(), schedulerFor(engine.callbacks()));
+    if (isForStream()) {
+      requireNonNull(request).count(0, 1);
+    } else {
+      requireNonNull(request)
+          .protect(keys(), hold.options().ttl(), schedulerFor(engine.callbacks()));
       request.addTo(engine.requests());
     }
   }
 
-  private void countInRequest(int change) {
-    requireNonNull(request).count(isForStream() ? 0 : change, isForStream() ? change : 0);
+  /** Only a scope shows that a lock is for a single result. Requires the engine lock. */
+  private void countScopeInRequest(int change) {
+    if (request != null && owningBody != null && !isForStream()) {
+      engine.lock().afterUnlock(() -> request.count(change, 0));
+    }
   }
 
   private boolean isForStream() {
@@ -219,7 +224,7 @@ public final class LockHandle implements Lock, HoldListener {
     return Flux.defer(
         () ->
             engine.lock().call(() -> owningBody == null && bodies.isEmpty())
-                ? body.doFirst(() -> owner.count(-1, 1)).doFinally(signal -> owner.count(1, -1))
+                ? body.doFirst(() -> owner.count(0, 1)).doFinally(signal -> owner.count(0, -1))
                 : body);
   }
 
@@ -248,8 +253,9 @@ public final class LockHandle implements Lock, HoldListener {
   public void onHoldEnded() {
     bodies.toList().forEach(body -> engine.lock().afterUnlock(body::onLockEnded));
     releaseRemainingParts();
-    if (request != null) {
-      engine.lock().afterUnlock(() -> countInRequest(-1));
+    countScopeInRequest(-1);
+    if (request != null && isForStream()) {
+      engine.lock().afterUnlock(() -> request.count(0, -1));
     }
   }
 
@@ -275,9 +281,7 @@ public final class LockHandle implements Lock, HoldListener {
   }
 
   private boolean mayFinish(GuardedSubscriber<?> body) {
-    return !finishLimit().isZero()
-        || body.survivesCancellation()
-        || (request != null && request.survivesDisconnect());
+    return !finishLimit().isZero() || body.survivesCancellation();
   }
 
   // Support for bodies
@@ -373,6 +377,9 @@ public final class LockHandle implements Lock, HoldListener {
                 return true;
               }
               owningBody = body;
+              if (!hold.hasEnded()) {
+                countScopeInRequest(1);
+              }
               return !engine.isClosed();
             });
   }

@@ -19,8 +19,8 @@ import reactor.util.context.ContextView;
  * result. The engine finds it in the context of each acquisition. Thread-safe.
  *
  * <p>The protection outlasts the lock, because the request may still have to commit or take further
- * locks. A stream has no end to wait for, so a request that streams is protected only while it
- * holds a lock for a single result.
+ * locks. A stream has no end to wait for, so a request that streams is protected only while it runs
+ * a scope for a single result.
  */
 public final class LockedRequest {
 
@@ -31,7 +31,8 @@ public final class LockedRequest {
   private final Finisher finisher;
   private final BooleanSupplier isResponseStreamed;
 
-  // The locks that are held. Their events can arrive out of order, which counting tolerates.
+  // The scopes and streams that hold locks. Their events can arrive out of order, which counting
+  // tolerates.
   private final AtomicInteger singleResults = new AtomicInteger();
   private final AtomicInteger streams = new AtomicInteger();
 
@@ -83,7 +84,7 @@ public final class LockedRequest {
     finisher.start(ttl, scheduler);
   }
 
-  /** Adds to the numbers of held locks. */
+  /** Adds to the numbers of scopes and streams. */
   public void count(int forSingleResults, int forStreams) {
     singleResults.addAndGet(forSingleResults);
     streams.addAndGet(forStreams);
@@ -120,11 +121,6 @@ public final class LockedRequest {
   /** Returns whether the request is running, and would continue after a disconnect. */
   public boolean isProtected() {
     checkResponse();
-    return survivesDisconnect();
-  }
-
-  /** Returns {@link #isProtected} without calling the server, so that a lock may be held. */
-  public boolean survivesDisconnect() {
     return finisher.isProtecting();
   }
 

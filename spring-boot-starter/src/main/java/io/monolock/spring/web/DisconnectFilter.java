@@ -3,8 +3,7 @@ package io.monolock.spring.web;
 
 import io.monolock.internal.adapter.LockedRequest;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
-import org.springframework.core.Ordered;
+import org.springframework.core.PriorityOrdered;
 import org.springframework.http.HttpHeaders;
 import org.springframework.http.MediaType;
 import org.springframework.http.server.reactive.ServerHttpResponse;
@@ -18,7 +17,7 @@ import reactor.core.publisher.Mono;
  * recognizes a stream that has no lock. It comes first, so that it takes no other filter's timeout
  * for a disconnect.
  */
-final class DisconnectFilter implements WebFilter, Ordered {
+final class DisconnectFilter implements WebFilter, PriorityOrdered {
 
   private static final List<String> STREAMS =
       List.of(MediaType.TEXT_EVENT_STREAM_VALUE, MediaType.APPLICATION_NDJSON_VALUE);
@@ -26,14 +25,14 @@ final class DisconnectFilter implements WebFilter, Ordered {
   @Override
   public Mono<Void> filter(ServerWebExchange exchange, WebFilterChain chain) {
     ServerHttpResponse response = exchange.getResponse();
-    AtomicBoolean hasClientLeft = new AtomicBoolean();
+    OutlastingExchange outlasting = new OutlastingExchange(exchange);
     // The write of a finished request's response is bound to fail, and is not worth a warning.
     Mono<Void> handler =
         chain
-            .filter(exchange)
-            .onErrorComplete(error -> hasClientLeft.get() && response.isCommitted());
+            .filter(outlasting)
+            .onErrorComplete(error -> outlasting.hasClientLeft() && response.isCommitted());
     return LockedRequest.run(handler, () -> isStreamed(response))
-        .doOnCancel(() -> hasClientLeft.set(true));
+        .doOnCancel(outlasting::onDisconnect);
   }
 
   /** Spring sets the content type before it subscribes to a body that may stay silent. */

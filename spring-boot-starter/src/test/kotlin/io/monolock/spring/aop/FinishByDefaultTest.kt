@@ -30,7 +30,8 @@ class FinishByDefaultTest {
     open fun single(work: Mono<String>) = work
 
     @Locked(key = "a")
-    open fun future(work: Mono<String>): CompletableFuture<String?> = work.toFuture()
+    @Suppress("UNCHECKED_CAST")
+    open fun future(work: Mono<String>) = work.toFuture() as CompletableFuture<String>
 
     @Locked(key = "a")
     open suspend fun suspending(work: Mono<String>) = work.awaitSingle()
@@ -138,6 +139,19 @@ class FinishByDefaultTest {
 
     step.assertContinuesWhile { instances.isLocked("a") && instances.isLocked("outer") }
     step.complete()
+  }
+
+  @Test
+  fun closeLetsNestedCallFinish() {
+    val orders = start("monolock.close-timeout=1h")
+    val result = orders.outer(orders.single(step.run())).toFuture()
+    step.awaitStart()
+
+    locker.close().subscribe()
+
+    step.assertContinuesWhile { !result.isDone }
+    step.complete()
+    assertThat(result.join()).isEqualTo("done")
   }
 
   @ParameterizedTest

@@ -54,7 +54,8 @@ class LostLockTest {
     open fun stream(work: Mono<String>): Flux<String> = work.flux()
 
     @Locked(key = "a")
-    open fun future(work: Mono<String>): CompletableFuture<String?> = work.toFuture()
+    @Suppress("UNCHECKED_CAST")
+    open fun future(work: Mono<String>) = work.toFuture() as CompletableFuture<String>
 
     @Locked(key = "a")
     open suspend fun suspending(work: Mono<String>) = work.awaitSingle()
