@@ -3,6 +3,7 @@ package io.monolock.spring.docs
 
 import io.monolock.LockActivity
 import io.monolock.ReactiveLocker
+import io.monolock.coroutines.suspending
 import io.monolock.spring.Disconnects
 import io.monolock.spring.Step
 import io.monolock.spring.Step.eventually
@@ -10,16 +11,20 @@ import io.monolock.spring.WebApp
 import io.monolock.spring.docs.payment.Snippets.Receipt
 import io.monolock.test.RedisServer
 import kotlinx.coroutines.reactor.awaitSingle
+import kotlinx.coroutines.reactor.mono
+import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.AfterAll
 import org.junit.jupiter.api.TestInstance
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.ValueSource
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration
+import org.springframework.context.annotation.Bean
 import org.springframework.context.annotation.Import
-import org.springframework.web.bind.annotation.GetMapping
-import org.springframework.web.bind.annotation.PathVariable
-import org.springframework.web.bind.annotation.RestController
+import org.springframework.web.reactive.function.server.ServerRequest
+import org.springframework.web.reactive.function.server.buildAndAwait
+import org.springframework.web.reactive.function.server.coRouter
+import org.springframework.web.reactive.function.server.router
 import reactor.core.publisher.Mono
 import java.time.Duration
 import java.util.concurrent.ConcurrentHashMap
@@ -50,33 +55,42 @@ class DisconnectingClientsTest {
       }
   }
 
-  @RestController
-  class Payments(
-    private val locker: ReactiveLocker,
-    private val ledger: Ledger,
-    private val java: JavaExample,
-  ) {
-    private val kotlin = KotlinExample(locker) { ledger.apply(it).awaitSingle() }
-
-    @GetMapping("/direct/{id}")
-    fun direct(
-      @PathVariable id: Long,
-    ) = locker.withLock("order:$id", Duration.ofSeconds(30), ledger.apply(id))
-
-    @GetMapping("/annotated/{id}")
-    fun annotated(
-      @PathVariable id: Long,
-    ) = java.pay(id)
-
-    @GetMapping("/kotlin/{id}")
-    suspend fun suspending(
-      @PathVariable id: Long,
-    ) = kotlin.pay(id)
-  }
-
+  /** Uses routers, because Kotlin's reflection for a controller blocks, which BlockHound forbids. */
   @EnableAutoConfiguration
-  @Import(Ledger::class, JavaExample::class, Payments::class, Disconnects::class)
-  class Application
+  @Import(Ledger::class, JavaExample::class, Disconnects::class)
+  class Application {
+    private val ServerRequest.order get() = pathVariable("id").toLong()
+
+    @Bean
+    fun javaRoutes(
+      locker: ReactiveLocker,
+      ledger: Ledger,
+      example: JavaExample,
+    ) = router {
+      GET("/annotated/{id}") { example.pay(it.order).then(ok().build()) }
+      GET("/direct/{id}") {
+        locker
+          .withLock("order:${it.order}", Duration.ofSeconds(30), ledger.apply(it.order))
+          .then(ok().build())
+      }
+    }
+
+    @Bean
+    fun kotlinRoutes(
+      locker: ReactiveLocker,
+      ledger: Ledger,
+    ) = coRouter {
+      val example = KotlinExample(locker) { ledger.apply(it).awaitSingle() }
+      // The first await reads a service file, which BlockHound forbids on an event loop.
+      runBlocking {
+        mono { locker.suspending().withLock("first") { ok().buildAndAwait() } }.awaitSingle()
+      }
+      GET("/kotlin/{id}") {
+        example.pay(it.order)
+        ok().buildAndAwait()
+      }
+    }
+  }
 
   private val redis = RedisServer.start()
   private val app = WebApp.start(Application::class.java, redis, "monolock.wait-at-most=60s")
@@ -96,7 +110,7 @@ class DisconnectingClientsTest {
     ledger.reply = Step()
     val orders = 1L..20L
     val impatient = orders.map { app.request("/$form/$it") }
-    eventually().until { ledger.charges.size == orders.count() }
+    eventually().untilAsserted { assertThat(ledger.charges).hasSameSizeAs(orders) }
 
     app.bean(Disconnects::class.java).close(impatient)
     val retries = orders.map { app.request("/$form/$it") }
@@ -104,7 +118,7 @@ class DisconnectingClientsTest {
     ledger.reply.complete()
 
     assertThat(retries.map { socket -> socket.use { it.getInputStream().reader().readText() } })
-      .allSatisfy { assertThat(it).contains("200 OK", "order") }
+      .allSatisfy { assertThat(it).contains("200 OK") }
     assertThat(ledger.charges).containsExactlyInAnyOrderElementsOf(orders)
   }
 }
