@@ -263,8 +263,8 @@ public interface Lock {
    * for this body.
    *
    * <p>The default implementation combines {@link #whileHeld} and {@link #release()}: it does not
-   * wait for nested scopes, and reports a release by the body as a loss. A handle that wraps
-   * another one should forward this method.
+   * wait for nested scopes, ignores a loss that only the release finds, and reports a release by
+   * the body as a loss. A handle that wraps another one should forward this method.
    *
    * @param body the work to protect; subscribed on the subscriber's thread, unless the lock has
    *     already ended
