@@ -53,6 +53,7 @@ public final class LockOptions {
   private final @Nullable String token;
   private final Duration holdAtLeast;
   private final @Nullable Duration finishLimit;
+  private final boolean isForScope;
   private final int permits;
   private final int weight;
   private final boolean fair;
@@ -72,6 +73,7 @@ public final class LockOptions {
     this.token = draft.token;
     this.holdAtLeast = duration("holdAtLeast", draft.holdAtLeast, Duration.ZERO);
     this.finishLimit = draft.finishLimit;
+    this.isForScope = draft.isForScope;
     this.permits = checkedPermits(draft.permits);
     this.weight = checkedWeight(draft.weight);
     this.fair = draft.fair;
@@ -247,7 +249,8 @@ public final class LockOptions {
 
   /**
    * Limits how long a lock with {@link #autoRefresh(boolean)} is held, measured from the grant. A
-   * limit below the TTL also shortens the {@linkplain #initialTtl() first lease}.
+   * limit below the TTL also shortens the {@linkplain #initialTtl() first lease} of a scope. A
+   * manually managed lock may never be refreshed, so it gets its whole TTL.
    *
    * @param limit 10 ms to 365 days; by default, refreshes end after 24 hours
    * @return a copy with this setting
@@ -330,6 +333,16 @@ public final class LockOptions {
    */
   public LockOptions finishOnCancel(boolean on) {
     return with(draft -> draft.finishLimit = on ? NO_LIMIT : Duration.ZERO);
+  }
+
+  /**
+   * Returns the options for an adapter that acquires a lock and keeps it refreshed, as {@code
+   * withLock} does. They let {@link #maxHold(Duration)} shorten the first lease.
+   *
+   * @return these options or a copy, to be passed on without further changes
+   */
+  public LockOptions forScope() {
+    return maxHold == null || isForScope ? this : with(draft -> draft.isForScope = true);
   }
 
   /**
@@ -448,14 +461,14 @@ public final class LockOptions {
   }
 
   /**
-   * Returns the duration of the first lease. If {@link #maxHold(Duration)} is set and {@link
-   * #autoRefresh(boolean)} is on, it ends at that limit or at {@link #holdAtLeast(Duration)},
-   * whichever is later.
+   * Returns the duration of the first lease. {@linkplain #forScope() For a scope}, if {@link
+   * #maxHold(Duration)} is set and {@link #autoRefresh(boolean)} is on, it ends at that limit or at
+   * {@link #holdAtLeast(Duration)}, whichever is later.
    *
    * @return the TTL, or less
    */
   public Duration initialTtl() {
-    if (maxHold == null || !autoRefresh) {
+    if (maxHold == null || !autoRefresh || !isForScope) {
       return ttl;
     }
     Duration limit = maxHold.compareTo(holdAtLeast) < 0 ? holdAtLeast : maxHold;
@@ -632,6 +645,7 @@ public final class LockOptions {
     @Nullable String token;
     Duration holdAtLeast = Duration.ZERO;
     @Nullable Duration finishLimit;
+    boolean isForScope;
     int permits = 1;
     int weight = 1;
     boolean fair;
@@ -652,6 +666,7 @@ public final class LockOptions {
       this.token = from.token;
       this.holdAtLeast = from.holdAtLeast;
       this.finishLimit = from.finishLimit;
+      this.isForScope = from.isForScope;
       this.permits = from.permits;
       this.weight = from.weight;
       this.fair = from.fair;

@@ -180,7 +180,7 @@ final class StoreLocker implements ReactiveLocker {
       Collection<String> keys,
       LockOptions options,
       Function<? super Lock, ? extends Mono<T>> body) {
-    return LockScope.mono(acquire(keys, options), required("body", body));
+    return LockScope.mono(acquire(keys, forScope(options)), required("body", body));
   }
 
   @Override
@@ -188,7 +188,7 @@ final class StoreLocker implements ReactiveLocker {
       Collection<String> keys,
       LockOptions options,
       Function<? super Lock, ? extends Mono<T>> body) {
-    return LockScope.mono(tryAcquire(keys, options), required("body", body));
+    return LockScope.mono(tryAcquire(keys, forScope(options)), required("body", body));
   }
 
   @Override
@@ -197,7 +197,12 @@ final class StoreLocker implements ReactiveLocker {
       LockOptions options,
       Function<? super Lock, ? extends Publisher<T>> body) {
     return LockScope.flux(
-        acquire(keys, options).contextWrite(LockedRequest::forStream), required("body", body));
+        acquire(keys, forScope(options)).contextWrite(LockedRequest::forStream),
+        required("body", body));
+  }
+
+  private static LockOptions forScope(LockOptions options) {
+    return required("options", options).forScope();
   }
 
   @Override

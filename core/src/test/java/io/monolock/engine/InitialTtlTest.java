@@ -22,7 +22,7 @@ class InitialTtlTest {
   private static final Duration TTL = Duration.ofSeconds(30);
   private static final Duration MAX_HOLD = Duration.ofSeconds(4);
   private static final LockOptions UNLIMITED = LockOptions.of(TTL);
-  private static final LockOptions LIMITED = UNLIMITED.maxHold(MAX_HOLD);
+  private static final LockOptions LIMITED = UNLIMITED.maxHold(MAX_HOLD).forScope();
 
   private final VirtualLocker env = new VirtualLocker();
 
@@ -42,7 +42,7 @@ class InitialTtlTest {
 
   @Test
   void hungBodyLosesLockAtMaxHold() {
-    var hung = env.run(env.locker.withLock("a", LIMITED, Mono.never()));
+    var hung = env.run(env.locker.withLock("a", UNLIMITED.maxHold(MAX_HOLD), Mono.never()));
     assertThat(storedTtl()).isEqualTo(MAX_HOLD);
 
     env.advanceTime(MAX_HOLD.minusMillis(200));
@@ -114,9 +114,18 @@ class InitialTtlTest {
   void explicitMaxHoldOf24HoursShortensLongerTtl() {
     Duration day = Duration.ofHours(24);
 
-    env.get(env.locker.acquire("a", LockOptions.of(Duration.ofDays(3)).maxHold(day)));
+    env.run(
+        env.locker.withLock("a", LockOptions.of(Duration.ofDays(3)).maxHold(day), Mono.never()));
 
     assertThat(storedTtl()).isEqualTo(day);
+  }
+
+  @Test
+  void manuallyManagedLockKeepsFullTtl() {
+    Lock lock = env.get(env.locker.acquire("a", UNLIMITED.maxHold(MAX_HOLD)));
+
+    assertThat(storedTtl()).isEqualTo(TTL);
+    assertThat(lock.remaining()).isGreaterThan(MAX_HOLD);
   }
 
   @Test

@@ -63,7 +63,7 @@ public fun <T> Flow<T>.withLock(
   SupportedVersions.verify()
   val upstream = this
   // throws for bad input, before any collection
-  val acquisition = locker.acquire(keys, options).contextWrite(LockedRequest::forStream)
+  val acquisition = locker.acquire(keys, options.forScope()).contextWrite(LockedRequest::forStream)
   return flow {
     val lock = acquisition.refreshedUntilResumed { awaitGranted(options) }
     val scope = LockScope(locker, lock, options, reactorContext())

@@ -217,7 +217,7 @@ public class SuspendingLocker internal constructor(
     block: suspend CoroutineScope.(Lock) -> T,
   ): T =
     reactive.runAndRelease(
-      reactive.acquire(keys, options).refreshedUntilResumed {
+      reactive.acquire(keys, options.forScope()).refreshedUntilResumed {
         awaitGranted(options)
       },
       options,
@@ -261,7 +261,7 @@ public class SuspendingLocker internal constructor(
     block: suspend CoroutineScope.(Lock) -> T,
   ): T? =
     reactive
-      .tryAcquire(keys, options)
+      .tryAcquire(keys, options.forScope())
       .refreshedUntilResumed {
         awaitLock(options)
       }?.let { reactive.runAndRelease(it, options, block) }

@@ -116,7 +116,7 @@ public final class AttachRequest extends ResultSubscription<Lock> {
   private final class VerifyCommand extends ExtendCommand {
 
     VerifyCommand(Lease lease) {
-      super(lease, keys, options.initialTtl(), acquisition.context());
+      super(lease, keys, options.ttl(), acquisition.context());
     }
 
     @Override
@@ -158,7 +158,7 @@ public final class AttachRequest extends ResultSubscription<Lock> {
     @Override
     protected Mono<Grant> call() {
       return store.acquire(
-          keys(), lease().token(), options.metadata(), options.initialTtl(), options.fenced());
+          keys(), lease().token(), options.metadata(), options.ttl(), options.fenced());
     }
 
     @Override

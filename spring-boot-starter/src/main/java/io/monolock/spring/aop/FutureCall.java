@@ -35,7 +35,7 @@ final class FutureCall {
   static Mono<Object> run(LockedCall call, @Nullable Transactions transactions) {
     Mono<Lock> acquisition =
         transactions == null
-            ? call.locker().acquire(call.keys(), call.options())
+            ? call.locker().acquire(call.keys(), call.options().forScope())
             : transactions.acquire(call.request());
     // flatMapMany subscribes to the scope even if the lock arrives after a cancellation.
     return Mono.fromDirect(acquisition.flatMapMany(new FutureCall(call, transactions)::scope));

@@ -124,6 +124,11 @@ final class LockCollector {
    * hooks.
    */
   private Mono<Void> acquire(Collection<String> keys, LockOptions options, Consumer<Lock> owner) {
-    return request.locker().acquire(keys, options).doOnNext(owner).map(Lock::keys).then();
+    return request
+        .locker()
+        .acquire(keys, options.forScope())
+        .doOnNext(owner)
+        .map(Lock::keys)
+        .then();
   }
 }

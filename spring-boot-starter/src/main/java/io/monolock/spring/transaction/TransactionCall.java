@@ -91,7 +91,7 @@ final class TransactionCall {
       throws E {
     try {
       borrowed.forEach(collector::borrow);
-      LockOptions options = request.options().finishOnCancel(true);
+      LockOptions options = request.options().finishOnCancel(true).forScope();
       Flux<Lock> acquisition =
           inLocks(
               enterGate().thenMany(collector.collect()),

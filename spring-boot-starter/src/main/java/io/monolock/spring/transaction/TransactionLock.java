@@ -112,7 +112,9 @@ final class TransactionLock {
     if (wasIdleAndLendable && withOwnLimit) {
       LockOptions options = call.request().options();
       Duration limit =
-          options.autoRefresh() ? longer(options.maxHold(), options.initialTtl()) : options.ttl();
+          options.autoRefresh()
+              ? longer(options.maxHold(), options.forScope().initialTtl())
+              : options.ttl();
       for (Grant grant : latestGrantsOf(call.request().keys())) {
         grant.lock().refreshFor(limit);
         limited.add(grant);

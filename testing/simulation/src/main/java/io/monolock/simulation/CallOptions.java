@@ -74,7 +74,7 @@ record CallOptions(LockOptions options, long longestPause) {
       case HOLD_AT_LEAST ->
           options.holdAtLeast(
               random.pick(swarm.ttls()).multipliedBy(random.between(1, LONGEST_HOLD)));
-      case MAX_HOLD -> options.maxHold(random.pick(swarm.ttls()).multipliedBy(3));
+      case MAX_HOLD -> options.maxHold(random.pick(swarm.ttls()).multipliedBy(3)).forScope();
       case FINISH_ON_CANCEL -> options.finishOnCancel(true);
       case NO_REFRESH -> options.autoRefresh(false);
       case NO_WAIT -> options.waitAtMost(Duration.ZERO);
