@@ -2,14 +2,14 @@
 package io.monolock.spring.web;
 
 import java.io.IOException;
-import org.jspecify.annotations.Nullable;
 import org.springframework.core.io.buffer.DataBuffer;
 import org.springframework.http.HttpHeaders;
-import org.springframework.http.HttpMethod;
+import org.springframework.http.MediaType;
 import org.springframework.http.codec.multipart.Part;
 import org.springframework.http.server.reactive.ServerHttpRequest;
 import org.springframework.http.server.reactive.ServerHttpRequestDecorator;
 import org.springframework.util.MultiValueMap;
+import org.springframework.util.StringUtils;
 import org.springframework.web.server.ServerWebExchange;
 import org.springframework.web.server.ServerWebExchangeDecorator;
 import reactor.core.publisher.Flux;
@@ -18,50 +18,57 @@ import reactor.core.publisher.Mono;
 /**
  * An exchange whose handler may continue after the client has left. The server then ends an unread
  * body as if it were complete, and a servlet container may recycle the headers. This view fails
- * such a body, and keeps the headers. Thread-safe.
+ * such a body, and keeps the headers and cookies. Thread-safe.
  */
 final class OutlastingExchange extends ServerWebExchangeDecorator {
 
   private final ServerHttpRequest request;
   private final Mono<MultiValueMap<String, String>> form;
   private final Mono<MultiValueMap<String, Part>> parts;
-  private final boolean mayHaveBody;
+  private final HttpHeaders headers;
 
   private volatile boolean hasClientLeft;
-  private volatile @Nullable HttpHeaders savedHeaders;
 
   OutlastingExchange(ServerWebExchange exchange) {
     super(exchange);
-    ServerHttpRequest original = exchange.getRequest();
-    this.mayHaveBody =
-        !HttpMethod.GET.equals(original.getMethod())
-            && !"0".equals(original.getHeaders().getFirst(HttpHeaders.CONTENT_LENGTH));
-    this.request = new Request(original);
-    this.form = whole(exchange.getFormData());
-    this.parts = whole(exchange.getMultipartData());
+    HttpHeaders copy = new HttpHeaders();
+    exchange.getRequest().getHeaders().forEach(copy::addAll);
+    this.headers = HttpHeaders.readOnlyHttpHeaders(copy);
+    this.request = new Request(exchange.getRequest());
+    this.form = whole(MediaType.APPLICATION_FORM_URLENCODED_VALUE, exchange.getFormData());
+    this.parts = whole("multipart/", exchange.getMultipartData());
   }
 
   /** Must be called before the server has ended the request. */
   void onDisconnect() {
     hasClientLeft = true;
-    HttpHeaders copy = new HttpHeaders();
-    request.getHeaders().forEach(copy::addAll);
-    savedHeaders = copy;
+    var unused = request.getCookies(); // The request parses them once, and keeps them.
   }
 
   boolean hasClientLeft() {
     return hasClientLeft;
   }
 
-  /** Content that was read in time stays available. */
-  private <T> Mono<T> whole(Mono<T> content) {
-    return content.delayUntil(value -> endOfBody()).cache();
+  /** Content that was read in time stays available. Content of another type reads no body. */
+  private <T> Mono<T> whole(String type, Mono<T> content) {
+    return StringUtils.startsWithIgnoreCase(headers.getFirst(HttpHeaders.CONTENT_TYPE), type)
+        ? content.delayUntil(value -> endOfBody()).cache()
+        : content;
+  }
+
+  /** In HTTP/2, only its type may announce a body. */
+  private boolean hasBody() {
+    String length = headers.getFirst(HttpHeaders.CONTENT_LENGTH);
+    return length == null
+        ? headers.getFirst(HttpHeaders.TRANSFER_ENCODING) != null
+            || headers.getFirst(HttpHeaders.CONTENT_TYPE) != null
+        : !length.equals("0");
   }
 
   private <T> Mono<T> endOfBody() {
     return Mono.defer(
         () ->
-            hasClientLeft && mayHaveBody
+            hasClientLeft && hasBody()
                 ? Mono.error(
                     new IOException(
                         "The client disconnected before the request body was read. Read the body"
@@ -92,8 +99,7 @@ final class OutlastingExchange extends ServerWebExchangeDecorator {
 
     @Override
     public HttpHeaders getHeaders() {
-      HttpHeaders saved = savedHeaders;
-      return saved == null ? super.getHeaders() : saved;
+      return headers;
     }
 
     @Override
