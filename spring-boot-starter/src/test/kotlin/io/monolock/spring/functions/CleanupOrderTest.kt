@@ -11,6 +11,7 @@ import kotlinx.coroutines.Job
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.delay
+import kotlinx.coroutines.future.await
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.reactor.mono
@@ -304,17 +305,22 @@ class CleanupOrderTest {
         var error: Throwable? = null
         val undo = cleanup { error = runCatching { service.locked(key) {} }.exceptionOrNull() }
         val reactive = closing.locker.reactive
+        val closeStarted = Job()
         launch {
           undo.started.join()
-          reactive.close().awaitSingleOrNull()
+          val closed = reactive.close().toFuture()
+          closeStarted.complete()
+          closed.await()
         }
 
         // Fails if the close reaches its timeout and aborts this body too.
         service.finishing(key) {
-          runCatching { service.locked("$key-2") { service.proxied(undo::run) } }
+          coroutineScope {
+            cancelAfter(closeStarted) { service.locked("$key-2") { service.proxied(undo::run) } }
+          }
+          undo.cleanedUp.join()
         }
 
-        undo.cleanedUp.join()
         assertThat(error).isInstanceOf(LockerClosedException::class.java)
       }
     }
