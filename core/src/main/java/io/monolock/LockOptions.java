@@ -339,10 +339,15 @@ public final class LockOptions {
    * Returns the options for an adapter that acquires a lock and keeps it refreshed, as {@code
    * withLock} does. They let {@link #maxHold(Duration)} shorten the first lease.
    *
-   * @return these options or a copy, to be passed on without further changes
+   * @param options the caller's options
+   * @return those options or a copy, to be passed on without further changes
+   * @throws IllegalArgumentException if the argument is null
    */
-  public LockOptions forScope() {
-    return maxHold == null || isForScope ? this : with(draft -> draft.isForScope = true);
+  public static LockOptions forScope(LockOptions options) {
+    if (options == null) {
+      throw new IllegalArgumentException("options must not be null");
+    }
+    return options.maxHold == null ? options : options.with(draft -> draft.isForScope = true);
   }
 
   /**
@@ -461,7 +466,7 @@ public final class LockOptions {
   }
 
   /**
-   * Returns the duration of the first lease. {@linkplain #forScope() For a scope}, if {@link
+   * Returns the duration of the first lease. {@linkplain #forScope For a scope}, if {@link
    * #maxHold(Duration)} is set and {@link #autoRefresh(boolean)} is on, it ends at that limit or at
    * {@link #holdAtLeast(Duration)}, whichever is later.
    *

@@ -538,7 +538,9 @@ public final class BlockingLocker {
     // Keys with a caller-supplied token are left to expire, because others may hold them too.
     return await(
         keys,
-        acquire.apply(keys, options.finishOnCancel(true).forScope()).contextWrite(worker),
+        acquire
+            .apply(keys, LockOptions.forScope(options.finishOnCancel(true)))
+            .contextWrite(worker),
         options.token().isEmpty() ? BlockingLocker::discard : lock -> {});
   }
 

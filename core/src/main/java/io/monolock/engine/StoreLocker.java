@@ -180,7 +180,7 @@ final class StoreLocker implements ReactiveLocker {
       Collection<String> keys,
       LockOptions options,
       Function<? super Lock, ? extends Mono<T>> body) {
-    return LockScope.mono(acquire(keys, forScope(options)), required("body", body));
+    return LockScope.mono(acquire(keys, LockOptions.forScope(options)), required("body", body));
   }
 
   @Override
@@ -188,7 +188,7 @@ final class StoreLocker implements ReactiveLocker {
       Collection<String> keys,
       LockOptions options,
       Function<? super Lock, ? extends Mono<T>> body) {
-    return LockScope.mono(tryAcquire(keys, forScope(options)), required("body", body));
+    return LockScope.mono(tryAcquire(keys, LockOptions.forScope(options)), required("body", body));
   }
 
   @Override
@@ -197,12 +197,8 @@ final class StoreLocker implements ReactiveLocker {
       LockOptions options,
       Function<? super Lock, ? extends Publisher<T>> body) {
     return LockScope.flux(
-        acquire(keys, forScope(options)).contextWrite(LockedRequest::forStream),
+        acquire(keys, LockOptions.forScope(options)).contextWrite(LockedRequest::forStream),
         required("body", body));
-  }
-
-  private static LockOptions forScope(LockOptions options) {
-    return required("options", options).forScope();
   }
 
   @Override

@@ -22,7 +22,7 @@ class InitialTtlTest {
   private static final Duration TTL = Duration.ofSeconds(30);
   private static final Duration MAX_HOLD = Duration.ofSeconds(4);
   private static final LockOptions UNLIMITED = LockOptions.of(TTL);
-  private static final LockOptions LIMITED = UNLIMITED.maxHold(MAX_HOLD).forScope();
+  private static final LockOptions LIMITED = LockOptions.forScope(UNLIMITED.maxHold(MAX_HOLD));
 
   private final VirtualLocker env = new VirtualLocker();
 

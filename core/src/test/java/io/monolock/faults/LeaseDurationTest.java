@@ -68,7 +68,7 @@ class LeaseDurationTest extends LockerBehindProxy {
   void maxHoldBelowTtlShortensKeyLifetime() {
     Duration maxHold = Duration.ofMinutes(5);
 
-    Lock lock = acquire(LockOptions.of(Duration.ofHours(1)).maxHold(maxHold).forScope());
+    Lock lock = acquire(LockOptions.forScope(LockOptions.of(Duration.ofHours(1)).maxHold(maxHold)));
 
     assertThat(pttl("key")).isBetween(maxHold.minus(LIMIT).toMillis(), maxHold.toMillis());
     assertThat(releaseWithRetry(lock)).isTrue();

@@ -67,7 +67,7 @@ internal class Election<T>(
       try {
         val granted =
           locker.reactive
-            .acquire(key, untilElected.forScope())
+            .acquire(key, LockOptions.forScope(untilElected))
             .contextWrite(LockedRequest::forStream)
             .refreshedUntilResumed { awaitGranted(untilElected) }
         return locker.reactive.runAndRelease(granted, untilElected) { lock -> lead(lock) }

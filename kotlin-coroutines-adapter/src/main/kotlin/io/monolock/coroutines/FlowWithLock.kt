@@ -63,7 +63,12 @@ public fun <T> Flow<T>.withLock(
   SupportedVersions.verify()
   val upstream = this
   // throws for bad input, before any collection
-  val acquisition = locker.acquire(keys, options.forScope()).contextWrite(LockedRequest::forStream)
+  val acquisition =
+    locker
+      .acquire(
+        keys,
+        LockOptions.forScope(options),
+      ).contextWrite(LockedRequest::forStream)
   return flow {
     val lock = acquisition.refreshedUntilResumed { awaitGranted(options) }
     val scope = LockScope(locker, lock, options, reactorContext())

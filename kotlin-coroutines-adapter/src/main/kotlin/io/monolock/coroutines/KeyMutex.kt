@@ -21,8 +21,8 @@ public class KeyMutex internal constructor(
   private val options: LockOptions,
 ) {
   // these throw for bad input, before anything is locked; each await is an acquisition of its own
-  private val acquisition = locker.acquire(keys, options.forScope())
-  private val attempt = locker.tryAcquire(keys, options.forScope())
+  private val acquisition = locker.acquire(keys, LockOptions.forScope(options))
+  private val attempt = locker.tryAcquire(keys, LockOptions.forScope(options))
 
   /** Waits for the lock and runs [block] under it. See [SuspendingLocker.withLock]. */
   public suspend fun <T> withLock(block: suspend CoroutineScope.(Lock) -> T): T =

@@ -217,7 +217,7 @@ public class SuspendingLocker internal constructor(
     block: suspend CoroutineScope.(Lock) -> T,
   ): T =
     reactive.runAndRelease(
-      reactive.acquire(keys, options.forScope()).refreshedUntilResumed {
+      reactive.acquire(keys, LockOptions.forScope(options)).refreshedUntilResumed {
         awaitGranted(options)
       },
       options,
@@ -261,7 +261,7 @@ public class SuspendingLocker internal constructor(
     block: suspend CoroutineScope.(Lock) -> T,
   ): T? =
     reactive
-      .tryAcquire(keys, options.forScope())
+      .tryAcquire(keys, LockOptions.forScope(options))
       .refreshedUntilResumed {
         awaitLock(options)
       }?.let { reactive.runAndRelease(it, options, block) }

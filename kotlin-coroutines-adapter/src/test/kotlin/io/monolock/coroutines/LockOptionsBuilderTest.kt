@@ -9,6 +9,7 @@ import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import reactor.util.retry.Retry
 import java.lang.reflect.Method
+import java.lang.reflect.Modifier
 import kotlin.reflect.KMutableProperty1
 import kotlin.test.assertFailsWith
 import kotlin.time.Duration
@@ -49,7 +50,7 @@ class LockOptionsBuilderTest {
   private val withers: List<Method> =
     LockOptions::class.java.methods.filter {
       it.returnType == LockOptions::class.java &&
-        it.name != "of" &&
+        !Modifier.isStatic(it.modifiers) &&
         it.name != "shared" // shared is an alias for unlimited permits
     }
 

@@ -96,8 +96,7 @@ class ConfigurationMetadataTest {
                 .filter(
                     option ->
                         !Set.of("token", "retry", "shared", "permits", "weight").contains(option))
-                .filter(
-                    derived -> !Set.of("forScope", "initialTtl", "finishLimit").contains(derived))
+                .filter(derived -> !Set.of("initialTtl", "finishLimit").contains(derived))
                 .map(ConfigurationMetadataTest::property)
                 .toList())
         .contains(

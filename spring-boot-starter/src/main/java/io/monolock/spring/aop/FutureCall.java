@@ -2,6 +2,7 @@
 package io.monolock.spring.aop;
 
 import io.monolock.Lock;
+import io.monolock.LockOptions;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.spring.transaction.Transactions;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -35,7 +36,7 @@ final class FutureCall {
   static Mono<Object> run(LockedCall call, @Nullable Transactions transactions) {
     Mono<Lock> acquisition =
         transactions == null
-            ? call.locker().acquire(call.keys(), call.options().forScope())
+            ? call.locker().acquire(call.keys(), LockOptions.forScope(call.options()))
             : transactions.acquire(call.request());
     // flatMapMany subscribes to the scope even if the lock arrives after a cancellation.
     return Mono.fromDirect(acquisition.flatMapMany(new FutureCall(call, transactions)::scope));

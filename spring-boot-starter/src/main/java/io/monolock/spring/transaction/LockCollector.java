@@ -126,7 +126,7 @@ final class LockCollector {
   private Mono<Void> acquire(Collection<String> keys, LockOptions options, Consumer<Lock> owner) {
     return request
         .locker()
-        .acquire(keys, options.forScope())
+        .acquire(keys, LockOptions.forScope(options))
         .doOnNext(owner)
         .map(Lock::keys)
         .then();

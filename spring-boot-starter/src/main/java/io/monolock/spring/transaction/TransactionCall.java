@@ -91,7 +91,7 @@ final class TransactionCall {
       throws E {
     try {
       borrowed.forEach(collector::borrow);
-      LockOptions options = request.options().finishOnCancel(true).forScope();
+      LockOptions options = LockOptions.forScope(request.options().finishOnCancel(true));
       Flux<Lock> acquisition =
           inLocks(
               enterGate().thenMany(collector.collect()),

@@ -113,7 +113,7 @@ final class TransactionLock {
       LockOptions options = call.request().options();
       Duration limit =
           options.autoRefresh()
-              ? longer(options.maxHold(), options.forScope().initialTtl())
+              ? longer(options.maxHold(), LockOptions.forScope(options).initialTtl())
               : options.ttl();
       for (Grant grant : latestGrantsOf(call.request().keys())) {
         grant.lock().refreshFor(limit);

@@ -151,7 +151,8 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
 
   /** Acquires the lock of a method that returns a future, which joins no transaction. */
   public Mono<Lock> acquire(LockRequest request) {
-    Mono<Lock> acquisition = request.locker().acquire(request.keys(), request.options().forScope());
+    Mono<Lock> acquisition =
+        request.locker().acquire(request.keys(), LockOptions.forScope(request.options()));
     CallerTransactions caller = BlockingSynchronization.ofThread(warnings);
     return caller.isEmpty()
         ? acquisition

@@ -130,8 +130,7 @@ class LockSettingsTest {
             .filter(method -> method.getParameterCount() == 0)
             .map(Method::getName)
             .collect(Collectors.toSet());
-    options.removeAll(
-        Set.of("toString", "retry", "token", "forScope", "initialTtl", "finishLimit"));
+    options.removeAll(Set.of("toString", "retry", "token", "initialTtl", "finishLimit"));
     Set<String> attributes =
         Arrays.stream(Locked.class.getDeclaredMethods())
             .map(Method::getName)

@@ -74,7 +74,8 @@ record CallOptions(LockOptions options, long longestPause) {
       case HOLD_AT_LEAST ->
           options.holdAtLeast(
               random.pick(swarm.ttls()).multipliedBy(random.between(1, LONGEST_HOLD)));
-      case MAX_HOLD -> options.maxHold(random.pick(swarm.ttls()).multipliedBy(3)).forScope();
+      case MAX_HOLD ->
+          LockOptions.forScope(options.maxHold(random.pick(swarm.ttls()).multipliedBy(3)));
       case FINISH_ON_CANCEL -> options.finishOnCancel(true);
       case NO_REFRESH -> options.autoRefresh(false);
       case NO_WAIT -> options.waitAtMost(Duration.ZERO);
