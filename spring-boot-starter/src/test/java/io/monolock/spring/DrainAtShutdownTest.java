@@ -90,7 +90,7 @@ class DrainAtShutdownTest {
     }
   }
 
-  /** The timeout is so long that any unnecessary wait times out the test. */
+  /** The timeouts are so long that any unnecessary wait times out the test. */
   private static ConfigurableApplicationContext start(
       RedisServer redis, Class<?> bean, String... arguments) {
     return new SpringApplicationBuilder(Application.class, bean)
@@ -99,7 +99,8 @@ class DrainAtShutdownTest {
             "spring.main.banner-mode=off",
             "spring.data.redis.url=" + redis.uri(),
             "spring.lifecycle.timeout-per-shutdown-phase=1h",
-            "monolock.command-timeout=20s")
+            "monolock.command-timeout=20s",
+            "monolock.close-timeout=1h")
         .run(arguments);
   }
 
@@ -162,7 +163,7 @@ class DrainAtShutdownTest {
 
   @Test
   void waitOutlastsDefaultTimeoutOfClose(RedisServer redis) {
-    var application = start(redis, Transfers.class);
+    var application = start(redis, Transfers.class, "--monolock.close-timeout=");
     var factory = application.getBean(LettuceConnectionFactory.class);
     Step step = new Step();
     CompletableFuture<?> call = application.getBean(Transfers.class).one(step.run()).toFuture();
