@@ -344,6 +344,8 @@ class FallbackTest {
         }
       stream(source.doOnSubscribe { started.complete(Unit) }).subscribe(withoutDemand)
       started.get(1, MINUTES)
+      // Until it has subscribed, the locker's thread could serve the demand itself.
+      Mono.just(Unit).subscribeOn(scheduler).block()
 
       withoutDemand.cancel()
 
