@@ -5,12 +5,12 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.observation.ObservationRegistry;
 import io.monolock.micrometer.MicrometerLockObserver;
 import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.spring.properties.BooleanProperties;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
@@ -53,13 +53,10 @@ public final class MetricsAutoConfiguration {
     return new SkipCounter(meters);
   }
 
-  /** Binds the value, unlike a property condition, which treats "true " or "on" as false. */
   static final class Enabled implements Condition {
     @Override
     public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-      return Binder.get(context.getEnvironment())
-          .bind("monolock.metrics.enabled", Boolean.class)
-          .orElseGet(() -> true);
+      return BooleanProperties.get(context.getEnvironment(), "monolock.metrics.enabled", true);
     }
   }
 }

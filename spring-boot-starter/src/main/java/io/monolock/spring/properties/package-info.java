@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/**
- * Checks the names, units and values of the {@code monolock.*} properties. This package is
- * internal.
- */
+/** Reads and checks the {@code monolock.*} properties. This package is internal. */
 @NullMarked
 package io.monolock.spring.properties;
 

@@ -9,6 +9,7 @@ import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.spring.properties.BooleanProperties;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.util.List;
@@ -18,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.Advised;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.env.Environment;
@@ -113,11 +113,8 @@ final class LockRedisClient {
   private RedisLockStore store(RedisLockStore.Builder builder, Environment environment) {
     String keyPrefix = renewal.keyPrefix();
     boolean hashTags =
-        Binder.get(environment)
-            .bind("monolock.hash-tag-auxiliary-keys", Boolean.class)
-            .orElseGet(() -> false);
-    boolean parks =
-        Binder.get(environment).bind("monolock.park-attempts", Boolean.class).orElseGet(() -> true);
+        BooleanProperties.get(environment, "monolock.hash-tag-auxiliary-keys", false);
+    boolean parks = BooleanProperties.get(environment, "monolock.park-attempts", true);
     LOG.info("Locks are stored in {}, key prefix '{}'", access, LockKeys.escaped(keyPrefix));
     try {
       return builder

@@ -3,6 +3,7 @@ package io.monolock.spring.web;
 
 import static java.util.Objects.requireNonNull;
 
+import io.monolock.spring.properties.BooleanProperties;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -16,7 +17,6 @@ import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
@@ -83,9 +83,8 @@ class FailedWritesAutoConfiguration {
   static final class EnabledAndNeeded implements Condition {
     @Override
     public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-      return Binder.get(context.getEnvironment())
-              .bind("monolock.web.cancel-on-write-error", Boolean.class)
-              .orElseGet(() -> true)
+      return BooleanProperties.get(
+              context.getEnvironment(), "monolock.web.cancel-on-write-error", true)
           && !springCancelsBody();
     }
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.web;
 
+import io.monolock.spring.properties.BooleanProperties;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
@@ -60,13 +60,10 @@ public final class WebAutoConfiguration {
     }
   }
 
-  /** Binds the value, unlike a property condition, which treats "true " or "on" as false. */
   static final class Enabled implements Condition {
     @Override
     public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-      return Binder.get(context.getEnvironment())
-          .bind("monolock.web.enabled", Boolean.class)
-          .orElseGet(() -> true);
+      return BooleanProperties.get(context.getEnvironment(), "monolock.web.enabled", true);
     }
   }
 }
