@@ -344,19 +344,26 @@ public final class LockOptions {
    * @throws IllegalArgumentException if the argument is null
    */
   public static LockOptions forScope(LockOptions options) {
-    if (options == null) {
-      throw new IllegalArgumentException("options must not be null");
-    }
-    return options.maxHold == null ? options : options.with(draft -> draft.isForScope = true);
+    return given(options).maxHold == null
+        ? options
+        : options.with(draft -> draft.isForScope = true);
   }
 
   /**
    * Returns the options for a future, whose work no cancellation stops. Enclosing scopes wait only
    * for work that has a limit, so the longest possible hold time stands in for none.
    */
-  LockOptions forFuture() {
-    Duration limit = finishLimit == null ? ttl : finishOnCancel() ? LONGEST : finishLimit;
-    return with(draft -> draft.finishLimit = limit);
+  static LockOptions forFuture(LockOptions options) {
+    Duration limit =
+        given(options).finishOnCancel() ? LONGEST : options.finishLimit().orElse(options.ttl);
+    return options.with(draft -> draft.finishLimit = limit);
+  }
+
+  private static LockOptions given(LockOptions options) {
+    if (options == null) {
+      throw new IllegalArgumentException("options must not be null");
+    }
+    return options;
   }
 
   /**

@@ -535,10 +535,7 @@ public interface ReactiveLocker {
   default <T> Mono<T> withLockFuture(
       Collection<String> keys, LockOptions options, Supplier<? extends CompletionStage<T>> work) {
     Function<Lock, Mono<T>> body = future(work);
-    if (options == null) {
-      throw new IllegalArgumentException("options must not be null");
-    }
-    return withLock(keys, options.forFuture(), body);
+    return withLock(keys, LockOptions.forFuture(options), body);
   }
 
   /**

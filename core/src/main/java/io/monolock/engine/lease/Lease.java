@@ -358,7 +358,7 @@ public final class Lease {
   /** Starts a hold on keys that the store has confirmed as already owned by the token. */
   public Hold attach(Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
     grantTimes = new GrantTimes(requestedAt, engine.now(), Nanos.PAST, false);
-    recordExpiry(requestedAt, acquisition.options().initialTtl());
+    recordExpiry(requestedAt, acquisition.options().ttl());
     registry.add(this);
     return newHold(acquisition, fencingToken, requestedAt);
   }

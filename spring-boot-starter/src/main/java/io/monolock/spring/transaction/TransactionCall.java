@@ -170,7 +170,8 @@ final class TransactionCall {
         : result
             .onErrorMap(
                 LockNotAcquiredException.class,
-                busy -> hasBegun() || request.mayBeSkipped() ? busy : caller.explain(busy))
+                busy ->
+                    state == State.RUNNING || request.mayBeSkipped() ? busy : caller.explain(busy))
             .contextWrite(Context.of(LockRequest.class, request));
   }
 
@@ -194,7 +195,7 @@ final class TransactionCall {
 
   /** The loss is signalled outside the method's transaction advice, so a caller could catch it. */
   private void onFailure(Throwable failure) {
-    if (participation.transactional() && hasBegun()) {
+    if (participation.transactional() && state == State.RUNNING) {
       Stream.concat(Stream.of(failure), Stream.of(failure.getSuppressed()))
           .filter(e -> e instanceof LockLostException || e instanceof LockerClosedException)
           .findFirst()
@@ -210,10 +211,6 @@ final class TransactionCall {
       state = to;
     }
     return moves;
-  }
-
-  private boolean hasBegun() {
-    return state == State.RUNNING;
   }
 
   /** Keeps the locks, and the call's place in the gate, for work that outlives the call. */
