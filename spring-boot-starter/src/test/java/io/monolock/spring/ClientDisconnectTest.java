@@ -59,6 +59,7 @@ class ClientDisconnectTest {
   private static final String FORM = "application/x-www-form-urlencoded";
 
   private static volatile Mono<String> work = Mono.empty();
+  private static volatile Flux<String> elements = Flux.empty();
   private static WebApp app;
   private static RedisServer redis;
 
@@ -136,9 +137,12 @@ class ClientDisconnectTest {
   record FirstFilter(ReactiveLocker locker) implements WebFilter {
     @Override
     public Mono<Void> filter(ServerWebExchange exchange, WebFilterChain chain) {
-      return exchange.getRequest().getPath().value().equals("/first-filter")
-          ? locker.withLock(KEY, work).then()
-          : chain.filter(exchange);
+      return switch (exchange.getRequest().getURI().toString().replaceAll(".*[/?]", "")) {
+        case "first-filter" -> locker.withLock(KEY, work).then();
+        case "locked" -> locker.withLock(KEY, chain.filter(exchange));
+        case "timeout" -> chain.filter(exchange).takeUntilOther(work);
+        default -> chain.filter(exchange);
+      };
     }
   }
 
@@ -193,6 +197,16 @@ class ClientDisconnectTest {
     @GetMapping(path = "/lock-then-events", produces = "text/event-stream")
     Flux<String> lockThenEvents() {
       return locker.withLock(KEY, Mono.empty()).thenMany(work);
+    }
+
+    @GetMapping(path = "/events", produces = "text/event-stream")
+    Flux<String> events() {
+      return elements;
+    }
+
+    @GetMapping(path = "/rows", produces = "application/json")
+    Flux<Item> rows() {
+      return elements.map(text -> new Item(1));
     }
 
     @GetMapping("/lock-then-locked-stream")
@@ -308,6 +322,82 @@ class ClientDisconnectTest {
     eventually().until(() -> locker().activity().size() == 1);
     holder.release().block();
     assertThat(step.isRunning()).isFalse();
+  }
+
+  /** The heartbeats make the write fail, if the disconnect does not. */
+  private static Flux<String> heartbeats() {
+    return Flux.interval(Duration.ofMillis(5)).onBackpressureDrop().map(tick -> "heartbeat");
+  }
+
+  private void disconnectDuringStream(String path, Flux<String> stream) throws IOException {
+    elements = stream;
+    Socket client = app.request(path);
+    assertThat(client.getInputStream().read()).isNotNegative();
+    step.awaitStart();
+    app.bean(Disconnects.class).close(List.of(client));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/events", "/rows"})
+  void streamEndsAfterRunningScope(String path, CapturedOutput output) throws IOException {
+    int earlier = output.length();
+    disconnectDuringStream(
+        path, Flux.merge(heartbeats(), locker().withLock(KEY, step.run()), next.run()));
+
+    step.assertContinuesWhile(ClientDisconnectTest::isHeld);
+    step.complete();
+
+    next.awaitCancellation();
+    assertThat(output.getAll().substring(earlier)).doesNotContain("WARN", "ERROR");
+  }
+
+  @Test
+  void failureOfScopeInStreamIsLogged(CapturedOutput output) throws IOException {
+    disconnectDuringStream("/rows", Flux.merge(heartbeats(), locker().withLock(KEY, step.run())));
+
+    step.fail(new ArithmeticException("card expired"));
+
+    eventually().untilAsserted(() -> assertThat(output).contains("card expired"));
+  }
+
+  @Test
+  void scopeOutlastsFailureOfFirstWrite() throws IOException {
+    elements = Flux.merge(locker().withLock(KEY, step.run()), next.run());
+    disconnectDuringStep(app, "/rows", work);
+
+    next.complete();
+
+    step.assertContinuesWhile(ClientDisconnectTest::isHeld);
+    step.complete();
+  }
+
+  @Test
+  void scopeInStreamIsCancelledAfterTtl() throws IOException {
+    Mono<String> locked = locker().withLock(KEY, Duration.ofSeconds(3), step.run());
+    disconnectDuringStream("/rows", Flux.merge(heartbeats(), locked));
+
+    step.awaitCancellation();
+  }
+
+  @Test
+  void scopeAroundStreamDoesNotKeepItRunning() throws IOException {
+    disconnectDuringStream("/rows?locked", Flux.merge(heartbeats(), step.run()));
+
+    step.awaitCancellation();
+  }
+
+  @Test
+  void ownTimeoutStillCancelsScopeInStream() throws IOException {
+    work = next.run();
+    elements = Flux.merge(heartbeats(), locker().withLock(KEY, step.run()));
+    try (Socket client = app.request("/rows?timeout")) {
+      assertThat(client.getInputStream().read()).isNotNegative();
+      step.awaitStart();
+
+      next.complete();
+
+      step.awaitCancellation();
+    }
   }
 
   private Object readAfterDisconnect(String path, String type, String body) throws Exception {

@@ -99,17 +99,16 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
       CoreSubscriber<? super T> downstream) {
     Duration finishLimit = lock.finishLimit();
     if (finishLimit.isZero()) {
-      new GuardedSubscriber<T>(lock, ownsLock, body, downstream).start(guard -> true);
+      new GuardedSubscriber<T>(lock, ownsLock, body, downstream).start(null);
       return;
     }
     Finisher own = Finisher.forBody(lock.keys(), finishLimit);
-    new GuardedSubscriber<T>(lock, ownsLock, body, own.<T>around(downstream))
-        .start(guard -> own.start(finishLimit, guard.scheduler()));
+    new GuardedSubscriber<T>(lock, ownsLock, body, own.<T>around(downstream)).start(own);
   }
 
   /** Keeps the lock alive and signals its loss, without a body. */
   static <T> void watch(LockHandle lock, CoreSubscriber<? super T> downstream) {
-    new GuardedSubscriber<T>(lock, false, null, downstream).start(guard -> true);
+    new GuardedSubscriber<T>(lock, false, null, downstream).start(null);
   }
 
   private GuardedSubscriber(
@@ -133,8 +132,8 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
     this.parent = endsWithScope ? requireNonNull(enclosingScope).lock : null;
   }
 
-  /** Subscribes to the body if the condition holds. It is tested last, just before that. */
-  private void start(Predicate<GuardedSubscriber<T>> mayStart) {
+  /** Subscribes to the body, and starts its own finisher just before that. */
+  private void start(@Nullable Finisher own) {
     if (parent != null) {
       parent.addNestedScope(lock);
     }
@@ -146,7 +145,9 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
     if (ownsLock && !lock.setOwningBody(this)) {
       abortForClose();
     }
-    if (body != null && !decided.get() && mayStart.test(this)) {
+    if (body != null
+        && !decided.get()
+        && (own == null || own.start(lock.finishLimit(), scheduler()))) {
       try {
         requireNonNull(body.apply(lock), "the lock body must not be null").subscribe(this);
       } catch (Throwable e) {
@@ -182,7 +183,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
               GuardedSubscriber<Void> keeper =
                   new GuardedSubscriber<>(lock, false, null, subscriber);
               keeper.keepsLock = true;
-              keeper.start(guard -> true);
+              keeper.start(null);
             })
         .subscribe(
             null,
@@ -281,10 +282,12 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
         signalled != null
             ? signalled
             : new NullPointerException("the lock body signalled a null error");
-    if (!decide()) {
-      if (!(error instanceof LockLostException)) { // The loss of a nested lock has its own warning.
-        LOG.warn("The body under lock {} failed after it was cancelled", keysForLog(), error);
-      }
+    boolean isFirst = decide();
+    // The loss of a nested lock has its own warning.
+    if ((!isFirst || lock.isInAbandonedStream()) && !(error instanceof LockLostException)) {
+      LOG.warn("The body under lock {} failed after it was cancelled", keysForLog(), error);
+    }
+    if (!isFirst) {
       markStopped();
       return;
     }

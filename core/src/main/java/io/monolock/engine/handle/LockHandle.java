@@ -73,7 +73,7 @@ public final class LockHandle implements Lock, HoldListener {
 
   private void protectRequest() {
     if (isForStream()) {
-      requireNonNull(request).count(0, 1);
+      requireNonNull(request).countStreams(1);
     } else {
       requireNonNull(request)
           .protect(keys(), hold.options().ttl(), schedulerFor(engine.callbacks()));
@@ -84,7 +84,7 @@ public final class LockHandle implements Lock, HoldListener {
   /** Only a scope shows that a lock is for a single result. Requires the engine lock. */
   private void countScopeInRequest(int change) {
     if (request != null && owningBody != null && !isForStream()) {
-      engine.lock().afterUnlock(() -> request.count(change, 0));
+      engine.lock().afterUnlock(() -> request.countSingleResults(change));
     }
   }
 
@@ -224,7 +224,8 @@ public final class LockHandle implements Lock, HoldListener {
     return Flux.defer(
         () ->
             engine.lock().call(() -> owningBody == null && bodies.isEmpty())
-                ? body.doFirst(() -> owner.count(0, 1)).doFinally(signal -> owner.count(0, -1))
+                ? body.doFirst(() -> owner.countStreams(1))
+                    .doFinally(signal -> owner.countStreams(-1))
                 : body);
   }
 
@@ -255,7 +256,7 @@ public final class LockHandle implements Lock, HoldListener {
     releaseRemainingParts();
     countScopeInRequest(-1);
     if (request != null && isForStream()) {
-      engine.lock().afterUnlock(() -> request.count(0, -1));
+      engine.lock().afterUnlock(() -> request.countStreams(-1));
     }
   }
 
@@ -297,6 +298,11 @@ public final class LockHandle implements Lock, HoldListener {
   /** Returns for how long a body continues after a cancellation. */
   Duration finishLimit() {
     return hold.options().finishLimit().orElse(Duration.ZERO);
+  }
+
+  /** Returns whether a scope's result will be overtaken by the cancellation of its request. */
+  boolean isInAbandonedStream() {
+    return request != null && request.isAbandonedStream();
   }
 
   /** Returns why the lock is no longer valid, or null if it is valid. */

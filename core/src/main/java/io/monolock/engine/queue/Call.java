@@ -282,7 +282,7 @@ final class Call implements Subscription, PartSequence.Caller {
     if (request == null) {
       emit(handle, granted);
     } else {
-      request.deliver(() -> emit(handle, granted), callbacks);
+      request.deliver(acquisition.context(), () -> emit(handle, granted), callbacks);
     }
   }
 

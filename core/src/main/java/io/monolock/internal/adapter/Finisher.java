@@ -175,6 +175,14 @@ public final class Finisher {
     return state != State.ENDED;
   }
 
+  /** Starts with the limit of another finisher, if that has started. */
+  void startLike(Finisher other) {
+    Scheduler started = other.scheduler;
+    if (started != null) {
+      start(other.limit, started);
+    }
+  }
+
   /** Returns whether work is running that would continue after a cancellation. Takes no lock. */
   public boolean isProtecting() {
     return state != State.ENDED && !limit.isZero() && condition.getAsBoolean();
@@ -187,12 +195,12 @@ public final class Finisher {
   /** Cancels a detached source if the condition no longer holds. */
   void onConditionChanged() {
     if (state == State.DETACHED && !condition.getAsBoolean()) {
-      schedule(this::stop, 0);
+      schedule(() -> stopUnless(condition), 0);
     }
   }
 
   /** Returns a future that completes once a cancellation in flight has reached the source. */
-  @Nullable CompletableFuture<?> cancellationInFlight() {
+  synchronized @Nullable CompletableFuture<?> cancellationInFlight() {
     CompletableFuture<?> passedOn = cancellation;
     return passedOn == null || passedOn.isDone() ? null : passedOn;
   }
@@ -284,9 +292,13 @@ public final class Finisher {
   }
 
   /** Cancels a detached source, and returns whether it was still running. */
-  private boolean stop() {
+  boolean stop() {
+    return stopUnless(() -> false);
+  }
+
+  private boolean stopUnless(BooleanSupplier continues) {
     synchronized (this) {
-      if (state != State.DETACHED) {
+      if (state != State.DETACHED || continues.getAsBoolean()) {
         return false;
       }
       beginCancellation();

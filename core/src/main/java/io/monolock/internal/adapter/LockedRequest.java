@@ -36,6 +36,9 @@ public final class LockedRequest {
   private final AtomicInteger singleResults = new AtomicInteger();
   private final AtomicInteger streams = new AtomicInteger();
 
+  /** Withholds the cancellation of a streamed body whose write has failed. */
+  private volatile @Nullable Finisher abandonedBody;
+
   private volatile boolean hasStreamedResponse;
   private volatile Set<String> keys = Set.of();
 
@@ -43,9 +46,13 @@ public final class LockedRequest {
     this.isResponseStreamed = isResponseStreamed;
     this.finisher =
         new Finisher(
-            () -> "The request that locked " + LockKeys.shown(keys),
+            this::name,
             Finisher.Enclosing.KEPT,
             () -> singleResults.get() > 0 || (streams.get() <= 0 && !hasStreamedResponse));
+  }
+
+  private String name() {
+    return "The request that locked " + LockKeys.shown(keys);
   }
 
   /**
@@ -62,6 +69,28 @@ public final class LockedRequest {
               .around(handler.contextWrite(context -> context.put(LockedRequest.class, request)))
               .doOnCancel(request::checkResponse);
         });
+  }
+
+  /**
+   * Cancels a streamed response body that the server has abandoned, once the request runs no scope
+   * for a single result, or at its limit. A scope around the write could not end before that, so
+   * such a body is cancelled at once.
+   *
+   * @param write the context of the write
+   */
+  public static void afterScopes(ContextView write, Runnable cancelBody) {
+    LockedRequest request = of(write);
+    if (request == null || EnclosingLocks.of(write) != null) {
+      cancelBody.run();
+      return;
+    }
+    Finisher body =
+        new Finisher(
+            request::name, Finisher.Enclosing.IGNORED, () -> request.singleResults.get() > 0);
+    request.abandonedBody = body;
+    body.startLike(request.finisher);
+    body.around(Mono.never().doOnCancel(cancelBody)).subscribe().dispose();
+    request.finisher.disposeAtEnd(body::stop);
   }
 
   /** Returns the request to which a subscriber belongs. */
@@ -82,12 +111,25 @@ public final class LockedRequest {
   public void protect(Set<String> lockKeys, Duration ttl, Scheduler scheduler) {
     keys = lockKeys;
     finisher.start(ttl, scheduler);
+    Finisher body = abandonedBody;
+    if (body != null) {
+      body.startLike(finisher);
+    }
   }
 
-  /** Adds to the numbers of scopes and streams. */
-  public void count(int forSingleResults, int forStreams) {
-    singleResults.addAndGet(forSingleResults);
-    streams.addAndGet(forStreams);
+  /** Adds to the number of scopes for single results. */
+  public void countSingleResults(int change) {
+    singleResults.addAndGet(change);
+    finisher.onConditionChanged();
+    Finisher body = abandonedBody;
+    if (body != null) {
+      body.onConditionChanged();
+    }
+  }
+
+  /** Adds to the number of locked streams. */
+  public void countStreams(int change) {
+    streams.addAndGet(change);
     finisher.onConditionChanged();
   }
 
@@ -100,14 +142,24 @@ public final class LockedRequest {
 
   /**
    * Delivers a lock at once, unless the request's cancellation is in flight. Work that started then
-   * would be cut off.
+   * would be cut off. The delivery counts as a scope, so that none begins unprotected.
    */
-  public void deliver(Runnable delivery, Executor later) {
-    CompletableFuture<?> cancellation = finisher.cancellationInFlight();
-    if (cancellation == null) {
-      delivery.run();
-    } else {
-      var unused = cancellation.thenRunAsync(delivery, later);
+  public void deliver(ContextView acquisition, Runnable delivery, Executor later) {
+    int scopes = isForStream(acquisition) ? 0 : 1;
+    countSingleResults(scopes);
+    try {
+      CompletableFuture<?> cancellation = finisher.cancellationInFlight();
+      Finisher body = abandonedBody;
+      if (cancellation == null && body != null) {
+        cancellation = body.cancellationInFlight();
+      }
+      if (cancellation == null) {
+        delivery.run();
+      } else {
+        var unused = cancellation.thenRunAsync(delivery, later);
+      }
+    } finally {
+      countSingleResults(-scopes);
     }
   }
 
@@ -122,6 +174,11 @@ public final class LockedRequest {
   public boolean isProtected() {
     checkResponse();
     return finisher.isProtecting();
+  }
+
+  /** Returns whether the client has left a stream, which is cancelled at the end of its scopes. */
+  public boolean isAbandonedStream() {
+    return abandonedBody != null || (hasStreamedResponse && !finisher.isAttached());
   }
 
   /** Returns the keys of the latest lock for a single result. */

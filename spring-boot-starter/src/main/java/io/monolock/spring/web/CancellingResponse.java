@@ -25,8 +25,8 @@ import org.springframework.util.ReflectionUtils;
 import reactor.core.publisher.Mono;
 
 /**
- * A view of the server's response that cancels the body if writing it fails. It never signals to
- * the writer, so a truncated body cannot appear complete.
+ * A view of the server's response that cancels a {@link StreamedBody} if writing it fails. It never
+ * signals to the writer, so a truncated body cannot appear complete.
  *
  * <p>It is not a {@code ServerHttpResponseDecorator}, because applications and libraries cast the
  * response to {@link AbstractServerHttpResponse}. The inherited final methods add a write barrier,
@@ -48,9 +48,12 @@ class CancellingResponse extends AbstractServerHttpResponse {
     this.server = server;
   }
 
-  /** Leaves a decorator as it is. The server uses one for HEAD, where no body is written. */
+  /**
+   * Leaves a view or a decorator as it is. The server uses one for HEAD, where no body is written.
+   */
   static ServerHttpResponse around(ServerHttpResponse response) {
-    if (!(response instanceof AbstractServerHttpResponse server)) {
+    if (response instanceof CancellingResponse
+        || !(response instanceof AbstractServerHttpResponse server)) {
       return response;
     }
     return server instanceof ZeroCopyHttpOutputMessage files
@@ -60,22 +63,29 @@ class CancellingResponse extends AbstractServerHttpResponse {
 
   @Override
   protected Mono<Void> writeWithInternal(Publisher<? extends DataBuffer> body) {
-    return commitAndWrite(WRITE, body);
+    return write(WRITE, body);
   }
 
   @Override
   protected Mono<Void> writeAndFlushWithInternal(
       Publisher<? extends Publisher<? extends DataBuffer>> body) {
-    return commitAndWrite(WRITE_AND_FLUSH, body);
+    return write(WRITE_AND_FLUSH, body);
   }
 
-  /** Completion cancels nothing, because a mock server completes before its client reads. */
+  private Mono<Void> write(Method write, Publisher<?> body) {
+    if (!(body instanceof Subscription source)) {
+      return commitAndWrite(write, body); // the value of a Mono, which has already ended
+    }
+    return Mono.deferContextual(
+        context -> {
+          StreamedBody streamed = new StreamedBody(body, source, context);
+          return streamed.follow(commitAndWrite(write, streamed));
+        });
+  }
+
   private Mono<Void> commitAndWrite(Method write, Publisher<?> body) {
     Supplier<Mono<Void>> action = () -> callServer(write, body);
-    Mono<Void> written = Mono.defer(() -> callServer(COMMIT, action));
-    return body instanceof Subscription source
-        ? written.doOnError(error -> source.cancel())
-        : written; // the value of a Mono, which has already ended
+    return Mono.defer(() -> callServer(COMMIT, action));
   }
 
   @SuppressWarnings("unchecked")
