@@ -53,6 +53,7 @@ public final class TransactionPostProcessor
         && name.equals("monolockLockerBuilder")) {
       return builder.onEachAcquisition(transactions()::watchDirectAcquisition);
     }
+    BatchJobs.listenIfJob(bean);
     return bean;
   }
 

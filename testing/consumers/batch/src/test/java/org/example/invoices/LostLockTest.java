@@ -15,20 +15,24 @@ import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.configuration.support.MapJobRegistry;
 import org.springframework.batch.core.job.AbstractJob;
 import org.springframework.batch.core.job.builder.FlowBuilder;
 import org.springframework.batch.core.job.builder.JobBuilder;
 import org.springframework.batch.core.job.flow.Flow;
 import org.springframework.batch.core.launch.JobOperator;
+import org.springframework.batch.core.launch.support.TaskExecutorJobLauncher;
 import org.springframework.batch.core.partition.support.SimplePartitioner;
 import org.springframework.batch.core.repository.JobRepository;
+import org.springframework.batch.core.repository.support.ResourcelessJobRepository;
 import org.springframework.batch.core.scope.context.StepSynchronizationManager;
 import org.springframework.batch.core.step.AbstractStep;
 import org.springframework.batch.core.step.builder.StepBuilder;
@@ -257,6 +261,41 @@ class LostLockTest {
     assertThat(statuses()).containsExactly("FAILED");
 
     assertRestartCompletes();
+  }
+
+  /** Neither the repository nor the step's manager has transactions that the starter can see. */
+  @Test
+  void jobWithoutDatabaseFails() throws Exception {
+    useSeparateDatabase();
+    var inMemory = new ResourcelessJobRepository();
+    var step =
+        new StepBuilder("repeat", inMemory)
+            .tasklet(
+                (contribution, chunk) -> {
+                  loseLock();
+                  while (!Thread.currentThread().isInterrupted()) {
+                    Thread.onSpinWait();
+                  }
+                  return null; // Finished
+                },
+                manager)
+            .build();
+    register((AbstractJob) new JobBuilder("invoices", inMemory).start(step).build());
+    var job = application.getBean("invoices", AbstractJob.class);
+    var launching = new TaskExecutorJobLauncher();
+    launching.setJobRepository(inMemory);
+    launching.afterPropertiesSet();
+    Method run = ReflectionUtils.findMethod(launching.getClass(), "run", (Class<?>[]) null);
+    Object parameters = run.getParameterTypes()[1].getConstructor().newInstance();
+    AtomicReference<Object> execution = new AtomicReference<>();
+
+    assertThatThrownBy(
+            () ->
+                launcher.launch(() -> execution.getAndSet(run.invoke(launching, job, parameters))))
+        .isInstanceOf(LockLostException.class);
+    assertThat(execution.get())
+        .hasFieldOrPropertyWithValue("status", BatchStatus.FAILED)
+        .hasFieldOrPropertyWithValue("exitStatus.exitCode", "FAILED");
   }
 
   private long onlyExecution() {
