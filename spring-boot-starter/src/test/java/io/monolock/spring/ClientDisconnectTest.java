@@ -361,6 +361,16 @@ class ClientDisconnectTest {
   }
 
   @Test
+  void failureBesideScopeInStreamIsLogged(CapturedOutput output) throws IOException {
+    disconnectDuringStream(
+        "/rows", Flux.merge(heartbeats(), locker().withLock(KEY, step.run()), next.run()));
+
+    next.fail(new ArithmeticException("feed broke"));
+
+    eventually().untilAsserted(() -> assertThat(output).contains("feed broke"));
+  }
+
+  @Test
   void scopeOutlastsFailureOfFirstWrite() throws IOException {
     elements = Flux.merge(locker().withLock(KEY, step.run()), next.run());
     disconnectDuringStep(app, "/rows", work);

@@ -7,8 +7,12 @@ import java.util.Collection;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.springframework.http.server.reactive.HttpHandler;
 import org.springframework.http.server.reactive.HttpHandlerDecoratorFactory;
+import org.springframework.http.server.reactive.ServerHttpResponseDecorator;
 
-/** A bean that sees the end of each request outside all filters, after they have received it. */
+/**
+ * A bean that sees the end of each request outside all filters, after they have received it. It
+ * decorates the response, as an application may.
+ */
 public final class Disconnects implements HttpHandlerDecoratorFactory {
 
   private final AtomicInteger seen = new AtomicInteger();
@@ -16,7 +20,9 @@ public final class Disconnects implements HttpHandlerDecoratorFactory {
   @Override
   public HttpHandler apply(HttpHandler handler) {
     return (request, response) ->
-        handler.handle(request, response).doFinally(signal -> seen.incrementAndGet());
+        handler
+            .handle(request, new ServerHttpResponseDecorator(response))
+            .doFinally(signal -> seen.incrementAndGet());
   }
 
   /** Closes the connections, and waits until the server has given up their requests. */

@@ -284,7 +284,8 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
             : new NullPointerException("the lock body signalled a null error");
     boolean isFirst = decide();
     // The loss of a nested lock has its own warning.
-    if ((!isFirst || lock.isInAbandonedStream()) && !(error instanceof LockLostException)) {
+    if ((!isFirst || (ownsLock && lock.isLastScopeOfRequest()))
+        && !(error instanceof LockLostException)) {
       LOG.warn("The body under lock {} failed after it was cancelled", keysForLog(), error);
     }
     if (!isFirst) {

@@ -301,8 +301,8 @@ public final class LockHandle implements Lock, HoldListener {
   }
 
   /** Returns whether a scope's result will be overtaken by the cancellation of its request. */
-  boolean isInAbandonedStream() {
-    return request != null && request.isAbandonedStream();
+  boolean isLastScopeOfRequest() {
+    return request != null && request.endsWithNextScope();
   }
 
   /** Returns why the lock is no longer valid, or null if it is valid. */

@@ -36,7 +36,7 @@ public final class LockedRequest {
   private final AtomicInteger singleResults = new AtomicInteger();
   private final AtomicInteger streams = new AtomicInteger();
 
-  /** Withholds the cancellation of a streamed body whose write has failed. */
+  /** Withholds the cancellation of a streamed body that the server has given up. */
   private volatile @Nullable Finisher abandonedBody;
 
   private volatile boolean hasStreamedResponse;
@@ -176,9 +176,10 @@ public final class LockedRequest {
     return finisher.isProtecting();
   }
 
-  /** Returns whether the client has left a stream, which is cancelled at the end of its scopes. */
-  public boolean isAbandonedStream() {
-    return abandonedBody != null || (hasStreamedResponse && !finisher.isAttached());
+  /** Returns whether the client has left a stream that the end of one more scope will cancel. */
+  public boolean endsWithNextScope() {
+    return (abandonedBody != null || (hasStreamedResponse && !finisher.isAttached()))
+        && singleResults.get() == 1;
   }
 
   /** Returns the keys of the latest lock for a single result. */

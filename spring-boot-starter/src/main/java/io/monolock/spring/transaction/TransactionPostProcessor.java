@@ -52,8 +52,9 @@ public final class TransactionPostProcessor
     } else if (bean instanceof ReactiveLocker.Builder builder
         && name.equals("monolockLockerBuilder")) {
       return builder.onEachAcquisition(transactions()::watchDirectAcquisition);
+    } else if (!forwardsToBean(bean)) {
+      BatchJobs.listenIfJob(bean);
     }
-    BatchJobs.listenIfJob(bean);
     return bean;
   }
 

@@ -48,12 +48,9 @@ class CancellingResponse extends AbstractServerHttpResponse {
     this.server = server;
   }
 
-  /**
-   * Leaves a view or a decorator as it is. The server uses one for HEAD, where no body is written.
-   */
+  /** Leaves a decorator as it is. The server uses one for HEAD, where no body is written. */
   static ServerHttpResponse around(ServerHttpResponse response) {
-    if (response instanceof CancellingResponse
-        || !(response instanceof AbstractServerHttpResponse server)) {
+    if (!(response instanceof AbstractServerHttpResponse server)) {
       return response;
     }
     return server instanceof ZeroCopyHttpOutputMessage files

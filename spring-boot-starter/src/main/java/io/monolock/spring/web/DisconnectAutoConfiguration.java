@@ -9,7 +9,6 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Condition;
 import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
-import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.web.server.WebFilter;
 
@@ -21,7 +20,6 @@ import org.springframework.web.server.WebFilter;
 class DisconnectAutoConfiguration {
 
   @Bean
-  @ImportRuntimeHints(CancellingResponse.Hints.class)
   DisconnectFilter monolockDisconnectFilter() {
     return new DisconnectFilter();
   }

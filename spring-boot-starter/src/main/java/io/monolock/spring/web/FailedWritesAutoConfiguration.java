@@ -4,9 +4,7 @@ package io.monolock.spring.web;
 import static java.util.Objects.requireNonNull;
 
 import io.monolock.spring.properties.BooleanProperties;
-import java.io.IOException;
 import java.lang.reflect.Method;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.beans.factory.BeanFactory;
@@ -25,13 +23,11 @@ import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.http.server.reactive.ChannelSendOperator;
 import org.springframework.http.server.reactive.HttpHandler;
-import reactor.core.publisher.Flux;
-import reactor.core.publisher.Mono;
 
 /**
- * Cancels a WebFlux response body whose first write fails, as when the client has just left. Spring
- * Framework before 7.0.11 abandons such a body, so a lock around it would be refreshed until its
- * maximum hold time.
+ * Decides when a WebFlux response body is cancelled after a failed write, as when the client has
+ * left. The server would cut off a running scope. Spring Framework before 7.0.11 never cancels a
+ * body whose first write fails, so a lock around it would be refreshed until its maximum hold time.
  */
 @AutoConfiguration
 @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
@@ -39,7 +35,7 @@ import reactor.core.publisher.Mono;
 class FailedWritesAutoConfiguration {
 
   @Bean
-  @Conditional(EnabledAndNeeded.class)
+  @Conditional(Enabled.class)
   @ImportRuntimeHints(CancellingResponse.Hints.class)
   static HandlerPostProcessor monolockFailedWrites() {
     return new HandlerPostProcessor();
@@ -79,22 +75,11 @@ class FailedWritesAutoConfiguration {
     }
   }
 
-  /** Tries a failing write, because the version is unknown in a shaded jar and misses backports. */
-  static final class EnabledAndNeeded implements Condition {
+  static final class Enabled implements Condition {
     @Override
     public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
       return BooleanProperties.get(
-              context.getEnvironment(), "monolock.web.cancel-on-write-error", true)
-          && !springCancelsBody();
-    }
-
-    private static boolean springCancelsBody() {
-      AtomicBoolean cancelled = new AtomicBoolean();
-      Flux<String> body =
-          Flux.just("first").concatWith(Flux.never()).doOnCancel(() -> cancelled.set(true));
-      new ChannelSendOperator<String>(body, unwritten -> Mono.error(new IOException()))
-          .subscribe(null, expected -> {});
-      return cancelled.get();
+          context.getEnvironment(), "monolock.web.cancel-on-write-error", true);
     }
   }
 }

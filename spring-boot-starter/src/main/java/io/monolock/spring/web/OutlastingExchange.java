@@ -8,7 +8,6 @@ import org.springframework.http.MediaType;
 import org.springframework.http.codec.multipart.Part;
 import org.springframework.http.server.reactive.ServerHttpRequest;
 import org.springframework.http.server.reactive.ServerHttpRequestDecorator;
-import org.springframework.http.server.reactive.ServerHttpResponse;
 import org.springframework.util.MultiValueMap;
 import org.springframework.util.StringUtils;
 import org.springframework.web.server.ServerWebExchange;
@@ -19,13 +18,11 @@ import reactor.core.publisher.Mono;
 /**
  * An exchange whose handler may continue after the client has left. The server then ends an unread
  * body as if it were complete, and a servlet container may recycle the headers. This view fails
- * such a body, keeps the headers and cookies, and lets a {@link StreamedBody} end between its
- * scopes. Thread-safe.
+ * such a body, and keeps the headers and cookies. Thread-safe.
  */
 final class OutlastingExchange extends ServerWebExchangeDecorator {
 
   private final ServerHttpRequest request;
-  private final ServerHttpResponse response;
   private final Mono<MultiValueMap<String, String>> form;
   private final Mono<MultiValueMap<String, Part>> parts;
   private final HttpHeaders headers;
@@ -38,7 +35,6 @@ final class OutlastingExchange extends ServerWebExchangeDecorator {
     exchange.getRequest().getHeaders().forEach(copy::addAll);
     this.headers = HttpHeaders.readOnlyHttpHeaders(copy);
     this.request = new Request(exchange.getRequest());
-    this.response = CancellingResponse.around(exchange.getResponse());
     this.form = whole(MediaType.APPLICATION_FORM_URLENCODED_VALUE, exchange.getFormData());
     this.parts = whole("multipart/", exchange.getMultipartData());
   }
@@ -83,11 +79,6 @@ final class OutlastingExchange extends ServerWebExchangeDecorator {
   @Override
   public ServerHttpRequest getRequest() {
     return request;
-  }
-
-  @Override
-  public ServerHttpResponse getResponse() {
-    return response;
   }
 
   @Override

@@ -29,7 +29,6 @@ import org.springframework.boot.test.context.SpringBootTest
 import org.springframework.context.annotation.Bean
 import org.springframework.context.annotation.Import
 import org.springframework.core.Ordered
-import org.springframework.core.SpringVersion
 import org.springframework.core.annotation.Order
 import org.springframework.core.io.FileSystemResource
 import org.springframework.core.io.buffer.DataBuffer
@@ -411,12 +410,8 @@ class FailedWriteTest {
   }
 
   @Test
-  fun handlerIsWrappedOnlyIfSpringNeedsIt() {
-    val fixed =
-      Runtime.Version.parse(SpringVersion.getVersion()!!.replace(Regex("(\\.0)+$"), "")) >=
-        Runtime.Version.parse("7.0.11")
-
-    assertThat(handler is HttpWebHandlerAdapter).isEqualTo(fixed)
+  fun handlerIsWrapped() {
+    assertThat(handler).isNotInstanceOf(HttpWebHandlerAdapter::class.java)
   }
 
   @Test
