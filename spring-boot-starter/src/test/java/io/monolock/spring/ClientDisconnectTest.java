@@ -352,12 +352,33 @@ class ClientDisconnectTest {
   }
 
   @Test
-  void failureOfScopeInStreamIsLogged(CapturedOutput output) throws IOException {
-    disconnectDuringStream("/rows", Flux.merge(heartbeats(), locker().withLock(KEY, step.run())));
+  void failureOfScopeInStreamIsLoggedOnce(CapturedOutput output) throws IOException {
+    Mono<String> nested = locker().withLock("outer", locker().withLock("inner", step.run()));
+    disconnectDuringStream(
+        "/rows", Flux.mergeDelayError(1, heartbeats(), nested, lockedNextStep()));
+    next.awaitStart();
 
     step.fail(new ArithmeticException("card expired"));
+    eventually().until(() -> locker().activity().size() == 1);
+    next.complete();
 
-    eventually().untilAsserted(() -> assertThat(output).contains("card expired"));
+    assertThat(output.getAll()).containsOnlyOnce("card expired");
+  }
+
+  @Test
+  void errorThatTheCancellationCausesIsNotLogged(CapturedOutput output) throws IOException {
+    Flux<String> failsOnCancel =
+        Flux.from(
+            subscriber -> {
+              Runnable fail =
+                  () -> subscriber.onError(new InterruptedException("interrupted feed"));
+              Flux.merge(heartbeats(), step.run()).doOnCancel(fail).subscribe(subscriber);
+            });
+    disconnectDuringStream("/rows", failsOnCancel);
+
+    step.awaitCancellation();
+
+    assertThat(output).doesNotContain("interrupted feed");
   }
 
   @Test

@@ -282,16 +282,14 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
         signalled != null
             ? signalled
             : new NullPointerException("the lock body signalled a null error");
-    boolean isFirst = decide();
-    // The loss of a nested lock has its own warning.
-    if ((!isFirst || (ownsLock && lock.isLastScopeOfRequest()))
-        && !(error instanceof LockLostException)) {
-      LOG.warn("The body under lock {} failed after it was cancelled", keysForLog(), error);
-    }
-    if (!isFirst) {
+    if (!decide()) {
+      if (!(error instanceof LockLostException)) { // The loss of a nested lock has its own warning.
+        LOG.warn("The body under lock {} failed after it was cancelled", keysForLog(), error);
+      }
       markStopped();
       return;
     }
+    lock.onBodyFailed(error);
     LockLostException loss = loss();
     if (loss != null) {
       error.addSuppressed(loss);

@@ -300,9 +300,10 @@ public final class LockHandle implements Lock, HoldListener {
     return hold.options().finishLimit().orElse(Duration.ZERO);
   }
 
-  /** Returns whether a scope's result will be overtaken by the cancellation of its request. */
-  boolean isLastScopeOfRequest() {
-    return request != null && request.endsWithNextScope();
+  void onBodyFailed(Throwable error) {
+    if (request != null) {
+      request.onFailure(error);
+    }
   }
 
   /** Returns why the lock is no longer valid, or null if it is valid. */

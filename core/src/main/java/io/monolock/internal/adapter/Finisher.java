@@ -192,6 +192,10 @@ public final class Finisher {
     return state == State.ATTACHED;
   }
 
+  boolean wasDetached() {
+    return wasDetached;
+  }
+
   /** Cancels a detached source if the condition no longer holds. */
   void onConditionChanged() {
     if (state == State.DETACHED && !condition.getAsBoolean()) {
@@ -332,6 +336,13 @@ public final class Finisher {
     return !wasDetached;
   }
 
+  /** Logs an error that no caller receives. */
+  void logFailure(Throwable error) {
+    if (!(error instanceof LockLostException)) { // The locker warns about a loss.
+      LOG.warn("{} failed after it was cancelled", name.get(), error);
+    }
+  }
+
   /** Connects the source to the subscriber. */
   private final class Relay<T> implements CoreSubscriber<T>, Subscription {
 
@@ -378,8 +389,8 @@ public final class Finisher {
     public void onError(Throwable error) {
       if (onTerminated()) {
         subscriber.onError(error);
-      } else if (!(error instanceof LockLostException)) { // The locker warns about a loss.
-        LOG.warn("{} failed after it was cancelled", name.get(), error);
+      } else {
+        logFailure(error);
       }
     }
 

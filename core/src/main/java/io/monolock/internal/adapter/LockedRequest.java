@@ -40,6 +40,7 @@ public final class LockedRequest {
   private volatile @Nullable Finisher abandonedBody;
 
   private volatile boolean hasStreamedResponse;
+  private volatile @Nullable Throwable logged;
   private volatile Set<String> keys = Set.of();
 
   private LockedRequest(BooleanSupplier isResponseStreamed) {
@@ -176,10 +177,18 @@ public final class LockedRequest {
     return finisher.isProtecting();
   }
 
-  /** Returns whether the client has left a stream that the end of one more scope will cancel. */
-  public boolean endsWithNextScope() {
-    return (abandonedBody != null || (hasStreamedResponse && !finisher.isAttached()))
-        && singleResults.get() == 1;
+  /**
+   * Logs a failure in a stream that has outlasted its client. The cancellation that follows the
+   * last scope would overtake it. A failure that passes through several scopes is logged once.
+   */
+  public void onFailure(Throwable error) {
+    Finisher body = abandonedBody;
+    boolean isFinishing =
+        (body != null && body.wasDetached()) || (hasStreamedResponse && finisher.wasDetached());
+    if (isFinishing && !error.equals(logged)) {
+      logged = error;
+      finisher.logFailure(error);
+    }
   }
 
   /** Returns the keys of the latest lock for a single result. */

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.web;
 
-import io.monolock.LockLostException;
 import io.monolock.internal.adapter.LockedRequest;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscriber;
 import org.reactivestreams.Subscription;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.core.io.buffer.DataBuffer;
 import org.springframework.core.io.buffer.DataBufferUtils;
 import reactor.core.CoreSubscriber;
@@ -25,8 +22,6 @@ import reactor.util.context.ContextView;
  * then. The application's own cancellation does not pass through here. Thread-safe.
  */
 final class StreamedBody implements Publisher<Object>, Subscription {
-
-  private static final Logger LOG = LoggerFactory.getLogger(StreamedBody.class);
 
   private final Publisher<?> body;
   private final Subscription source;
@@ -122,10 +117,12 @@ final class StreamedBody implements Publisher<Object>, Subscription {
     @Override
     public void onError(Throwable error) {
       hasTerminated = true;
+      LockedRequest request = LockedRequest.of(write);
+      if (request != null) {
+        request.onFailure(error);
+      }
       if (!isAbandoned.get()) {
         writer.onError(error);
-      } else if (!(error instanceof LockLostException)) { // The locker warns about a loss.
-        LOG.warn("A streamed response failed after its client had left", error);
       }
     }
 
