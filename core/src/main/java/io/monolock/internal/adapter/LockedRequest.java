@@ -90,7 +90,7 @@ public final class LockedRequest {
             request::name, Finisher.Enclosing.IGNORED, () -> request.singleResults.get() > 0);
     request.abandonedBody = body;
     body.startLike(request.finisher);
-    body.around(Mono.never().doOnCancel(cancelBody)).subscribe().dispose();
+    body.around(Mono.never().doOnCancel(cancelBody)).subscribe(null, neverFails -> {}).dispose();
     request.finisher.disposeAtEnd(body::stop);
   }
 
