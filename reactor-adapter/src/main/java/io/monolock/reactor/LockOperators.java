@@ -130,6 +130,9 @@ public final class LockOperators {
    * stream but no lock for a single result. Cancellations inside the handler, such as a {@code
    * timeout}, are not affected.
    *
+   * <p>Read the request body before taking a lock. At a disconnect, Reactor Netty ends an unread
+   * body as if it were complete, and this operator has no access to the request.
+   *
    * @param <T> the result type
    * @return an operator for {@code Mono.transform}
    */

@@ -2,6 +2,7 @@
 package io.monolock.spring;
 
 import static io.monolock.spring.Step.eventually;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.InstanceOfAssertFactories.THROWABLE;
 import static org.springframework.web.reactive.function.server.RequestPredicates.GET;
@@ -36,6 +37,8 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
+import org.springframework.core.io.buffer.DataBuffer;
+import org.springframework.http.server.reactive.ServerHttpResponse;
 import org.springframework.r2dbc.connection.R2dbcTransactionManager;
 import org.springframework.transaction.reactive.TransactionalOperator;
 import org.springframework.web.bind.annotation.GetMapping;
@@ -139,7 +142,7 @@ class ClientDisconnectTest {
     public Mono<Void> filter(ServerWebExchange exchange, WebFilterChain chain) {
       return switch (exchange.getRequest().getURI().toString().replaceAll(".*[/?]", "")) {
         case "first-filter" -> locker.withLock(KEY, work).then();
-        case "locked" -> locker.withLock(KEY, chain.filter(exchange));
+        case "locked" -> locker.withLock("filter", chain.filter(exchange));
         case "timeout" -> chain.filter(exchange).takeUntilOther(work);
         default -> chain.filter(exchange);
       };
@@ -207,6 +210,13 @@ class ClientDisconnectTest {
     @GetMapping(path = "/rows", produces = "application/json")
     Flux<Item> rows() {
       return elements.map(text -> new Item(1));
+    }
+
+    @GetMapping("/group")
+    Mono<Void> group(ServerHttpResponse response) {
+      Flux<DataBuffer> group =
+          elements.map(text -> response.bufferFactory().wrap(text.getBytes(UTF_8)));
+      return response.writeAndFlushWith(Mono.just(group));
     }
 
     @GetMapping("/lock-then-locked-stream")
@@ -338,7 +348,7 @@ class ClientDisconnectTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"/events", "/rows"})
+  @ValueSource(strings = {"/events", "/rows", "/group", "/rows?locked", "/group?locked"})
   void streamEndsAfterRunningScope(String path, CapturedOutput output) throws IOException {
     int earlier = output.length();
     disconnectDuringStream(
@@ -403,25 +413,30 @@ class ClientDisconnectTest {
   }
 
   @Test
-  void scopeInStreamIsCancelledAfterTtl() throws IOException {
+  void scopeInStreamIsCancelledAfterTtl(CapturedOutput output) throws IOException {
+    int earlier = output.length();
     Mono<String> locked = locker().withLock(KEY, Duration.ofSeconds(3), step.run());
     disconnectDuringStream("/rows", Flux.merge(heartbeats(), locked));
 
     step.awaitCancellation();
+
+    eventually().until(() -> output.getAll().indexOf("still running 3000 ms", earlier) >= 0);
   }
 
-  @Test
-  void scopeAroundStreamDoesNotKeepItRunning() throws IOException {
-    disconnectDuringStream("/rows?locked", Flux.merge(heartbeats(), step.run()));
+  @ParameterizedTest
+  @ValueSource(strings = {"/rows", "/group"})
+  void scopeAroundStreamDoesNotKeepItRunning(String path) throws IOException {
+    disconnectDuringStream(path + "?locked", Flux.merge(heartbeats(), step.run()));
 
     step.awaitCancellation();
   }
 
-  @Test
-  void ownTimeoutStillCancelsScopeInStream() throws IOException {
+  @ParameterizedTest
+  @ValueSource(strings = {"/rows", "/group"})
+  void ownTimeoutStillCancelsScopeInStream(String path) throws IOException {
     work = next.run();
     elements = Flux.merge(heartbeats(), locker().withLock(KEY, step.run()));
-    try (Socket client = app.request("/rows?timeout")) {
+    try (Socket client = app.request(path + "?timeout")) {
       assertThat(client.getInputStream().read()).isNotNegative();
       step.awaitStart();
 

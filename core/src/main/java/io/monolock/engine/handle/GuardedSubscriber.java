@@ -10,6 +10,7 @@ import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.internal.adapter.Finisher;
+import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
@@ -164,6 +165,12 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   }
 
   @Override
+  public int singleResultsOf(LockedRequest request) {
+    return (ownsLock && lock.isSingleResultOf(request) ? 1 : 0)
+        + (outer == null ? 0 : outer.singleResultsOf(request));
+  }
+
+  @Override
   public Scheduler scheduler() {
     return lock.schedulerFor(callbacks);
   }
@@ -283,9 +290,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
             ? signalled
             : new NullPointerException("the lock body signalled a null error");
     if (!decide()) {
-      if (!(error instanceof LockLostException)) { // The loss of a nested lock has its own warning.
-        LOG.warn("The body under lock {} failed after it was cancelled", keysForLog(), error);
-      }
+      Finisher.logFailure(Finisher.nameOfBody(lock.keys()), error);
       markStopped();
       return;
     }

@@ -88,6 +88,11 @@ public final class LockHandle implements Lock, HoldListener {
     }
   }
 
+  /** Returns whether a scope of this lock counts in the request. Takes no lock. */
+  boolean isSingleResultOf(LockedRequest owner) {
+    return request == owner && !isForStream() && isValid();
+  }
+
   private boolean isForStream() {
     return LockedRequest.isForStream(hold.context());
   }

@@ -17,6 +17,9 @@ public interface EnclosingLocks {
   /** Returns whether the innermost lock is valid. A context can outlast its body. */
   boolean isHeld();
 
+  /** Returns how many of the scopes hold a lock for a single result of the request. */
+  int singleResultsOf(LockedRequest request);
+
   /** Returns the innermost locker's {@code publishOn} scheduler, with delays on its timer. */
   Scheduler scheduler();
 

@@ -104,8 +104,12 @@ public final class Finisher {
    */
   public static Finisher forBody(Set<String> keys, Duration limit) {
     return new Finisher(
-        () -> "The body under lock " + LockKeys.shown(keys),
+        () -> nameOfBody(keys),
         limit.equals(LockOptions.NO_LIMIT) ? Enclosing.IGNORED : Enclosing.KEPT);
+  }
+
+  public static String nameOfBody(Set<String> keys) {
+    return "The body under lock " + LockKeys.shown(keys);
   }
 
   /** Returns the innermost finisher around a subscriber. */
@@ -337,9 +341,9 @@ public final class Finisher {
   }
 
   /** Logs an error that no caller receives. */
-  void logFailure(Throwable error) {
+  public static void logFailure(String work, Throwable error) {
     if (!(error instanceof LockLostException)) { // The locker warns about a loss.
-      LOG.warn("{} failed after it was cancelled", name.get(), error);
+      LOG.warn("{} failed after it was cancelled", work, error);
     }
   }
 
@@ -390,7 +394,7 @@ public final class Finisher {
       if (onTerminated()) {
         subscriber.onError(error);
       } else {
-        logFailure(error);
+        logFailure(name.get(), error);
       }
     }
 

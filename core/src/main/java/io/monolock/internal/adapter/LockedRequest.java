@@ -3,8 +3,10 @@ package io.monolock.internal.adapter;
 
 import io.monolock.store.LockKeys;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -36,8 +38,8 @@ public final class LockedRequest {
   private final AtomicInteger singleResults = new AtomicInteger();
   private final AtomicInteger streams = new AtomicInteger();
 
-  /** Withholds the cancellation of a streamed body that the server has given up. */
-  private volatile @Nullable Finisher abandonedBody;
+  /** Each withholds the cancellation of a part of the response that the server has given up. */
+  private final List<Finisher> abandoned = new CopyOnWriteArrayList<>();
 
   private volatile boolean hasStreamedResponse;
   private volatile @Nullable Throwable logged;
@@ -73,25 +75,30 @@ public final class LockedRequest {
   }
 
   /**
-   * Cancels a streamed response body that the server has abandoned, once the request runs no scope
-   * for a single result, or at its limit. A scope around the write could not end before that, so
-   * such a body is cancelled at once.
+   * Cancels a part of a streamed response that the server has abandoned, once the request runs no
+   * scope for a single result, or at its limit. The scopes around the write do not count, because
+   * they cannot end before it.
    *
    * @param write the context of the write
    */
-  public static void afterScopes(ContextView write, Runnable cancelBody) {
+  public static void afterScopes(ContextView write, Runnable cancelPart) {
     LockedRequest request = of(write);
-    if (request == null || EnclosingLocks.of(write) != null) {
-      cancelBody.run();
+    if (request == null) {
+      cancelPart.run();
       return;
     }
-    Finisher body =
+    EnclosingLocks around = EnclosingLocks.of(write);
+    Finisher part =
         new Finisher(
-            request::name, Finisher.Enclosing.IGNORED, () -> request.singleResults.get() > 0);
-    request.abandonedBody = body;
-    body.startLike(request.finisher);
-    body.around(Mono.never().doOnCancel(cancelBody)).subscribe(null, neverFails -> {}).dispose();
-    request.finisher.disposeAtEnd(body::stop);
+            request::name,
+            Finisher.Enclosing.IGNORED,
+            () ->
+                request.singleResults.get()
+                    > (around == null ? 0 : around.singleResultsOf(request)));
+    request.abandoned.add(part);
+    part.startLike(request.finisher);
+    part.around(Mono.never().doOnCancel(cancelPart)).subscribe(null, neverFails -> {}).dispose();
+    request.finisher.disposeAtEnd(part::stop);
   }
 
   /** Returns the request to which a subscriber belongs. */
@@ -112,20 +119,14 @@ public final class LockedRequest {
   public void protect(Set<String> lockKeys, Duration ttl, Scheduler scheduler) {
     keys = lockKeys;
     finisher.start(ttl, scheduler);
-    Finisher body = abandonedBody;
-    if (body != null) {
-      body.startLike(finisher);
-    }
+    abandoned.forEach(part -> part.startLike(finisher));
   }
 
   /** Adds to the number of scopes for single results. */
   public void countSingleResults(int change) {
     singleResults.addAndGet(change);
     finisher.onConditionChanged();
-    Finisher body = abandonedBody;
-    if (body != null) {
-      body.onConditionChanged();
-    }
+    abandoned.forEach(Finisher::onConditionChanged);
   }
 
   /** Adds to the number of locked streams. */
@@ -150,9 +151,8 @@ public final class LockedRequest {
     countSingleResults(scopes);
     try {
       CompletableFuture<?> cancellation = finisher.cancellationInFlight();
-      Finisher body = abandonedBody;
-      if (cancellation == null && body != null) {
-        cancellation = body.cancellationInFlight();
+      for (Finisher part : abandoned) {
+        cancellation = cancellation != null ? cancellation : part.cancellationInFlight();
       }
       if (cancellation == null) {
         delivery.run();
@@ -182,12 +182,12 @@ public final class LockedRequest {
    * last scope would overtake it. A failure that passes through several scopes is logged once.
    */
   public void onFailure(Throwable error) {
-    Finisher body = abandonedBody;
     boolean isFinishing =
-        (body != null && body.wasDetached()) || (hasStreamedResponse && finisher.wasDetached());
+        (hasStreamedResponse && finisher.wasDetached())
+            || abandoned.stream().anyMatch(Finisher::wasDetached);
     if (isFinishing && !error.equals(logged)) {
       logged = error;
-      finisher.logFailure(error);
+      Finisher.logFailure(name(), error);
     }
   }
 

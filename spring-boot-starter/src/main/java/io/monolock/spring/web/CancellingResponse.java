@@ -74,10 +74,8 @@ class CancellingResponse extends AbstractServerHttpResponse {
       return commitAndWrite(write, body); // the value of a Mono, which has already ended
     }
     return Mono.deferContextual(
-        context -> {
-          StreamedBody streamed = new StreamedBody(body, source, context);
-          return streamed.follow(commitAndWrite(write, streamed));
-        });
+        context ->
+            new StreamedBody(context).write(body, source, whole -> commitAndWrite(write, whole)));
   }
 
   private Mono<Void> commitAndWrite(Method write, Publisher<?> body) {

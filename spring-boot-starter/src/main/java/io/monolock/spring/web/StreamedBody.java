@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.web;
 
+import static java.util.Objects.requireNonNull;
+
 import io.monolock.internal.adapter.LockedRequest;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscriber;
 import org.reactivestreams.Subscription;
@@ -17,68 +23,60 @@ import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
- * A response body as the server's writer sees it. When the writer gives up, the body is cancelled
- * {@linkplain LockedRequest#afterScopes between its scopes}, and its elements are released until
- * then. The application's own cancellation does not pass through here. Thread-safe.
+ * A response body as the server's writer sees it. When the writer gives up a part, that part is
+ * cancelled {@linkplain LockedRequest#afterScopes between its scopes}, and its elements are
+ * released until then. The application's own cancellation takes effect at once. Thread-safe.
  */
-final class StreamedBody implements Publisher<Object>, Subscription {
+final class StreamedBody {
 
-  private final Publisher<?> body;
-  private final Subscription source;
   private final ContextView write;
-  private final AtomicBoolean isAbandoned = new AtomicBoolean();
-  private final CompletableFuture<Void> cancelled = new CompletableFuture<>();
+  private final Queue<Part> abandoned = new ConcurrentLinkedQueue<>();
 
-  private volatile boolean hasTerminated;
+  private volatile boolean isWriteCancelled;
 
-  /** Takes Spring's write barrier, as a publisher and as its subscription. */
-  StreamedBody(Publisher<?> body, Subscription source, ContextView write) {
-    this.body = body;
-    this.source = source;
+  StreamedBody(ContextView write) {
     this.write = write;
   }
 
   /**
-   * Postpones the end of an abandoned write until the body is cancelled. Completion cancels
-   * nothing, because a mock server completes before its client reads.
+   * Writes the body, and postpones the end of the write until the abandoned parts are cancelled.
+   * Completion cancels nothing, because a mock server completes before its client reads.
+   *
+   * @param body Spring's write barrier
+   * @param source the same barrier, which can be cancelled before it has a subscriber
    */
-  Mono<Void> follow(Mono<Void> written) {
+  Mono<Void> write(
+      Publisher<?> body, Subscription source, Function<Publisher<?>, Mono<Void>> writer) {
+    Part whole = new Part(body);
+    whole.source = source;
     Mono<Void> end =
-        Mono.defer(() -> isAbandoned.get() ? Mono.fromFuture(cancelled, true) : Mono.empty());
-    return written
-        .doOnError(error -> cancel())
+        Mono.fromFuture(
+            () ->
+                CompletableFuture.allOf(
+                    abandoned.stream()
+                        .map(part -> part.cancelled)
+                        .toArray(CompletableFuture<?>[]::new)));
+    return writer
+        .apply(whole)
+        .doOnError(error -> whole.cancel())
         .onErrorResume(error -> end.then(Mono.error(error)))
-        .then(end);
+        .then(end)
+        .doOnCancel(this::onWriteCancelled);
   }
 
-  @Override
-  public void request(long n) {
-    source.request(n);
+  private void onWriteCancelled() {
+    isWriteCancelled = true;
+    abandoned.forEach(Part::cancelSource);
   }
 
-  @Override
-  public void cancel() {
-    if (isAbandoned.getAndSet(true)) {
-      return;
+  /** An element is a buffer, or a group: a publisher of the buffers that are flushed together. */
+  private Object forWriter(Object element) {
+    if (!(element instanceof Publisher<?> group)) {
+      return element;
     }
-    if (hasTerminated) {
-      cancelSource();
-    } else {
-      LockedRequest.afterScopes(write, this::cancelSource);
-    }
+    return group instanceof Mono ? Mono.fromDirect(new Part(group)) : new Part(group);
   }
 
-  private void cancelSource() {
-    source.cancel();
-    cancelled.complete(null);
-  }
-
-  @Override
-  public void subscribe(Subscriber<? super Object> writer) {
-    body.subscribe(new Relay(Operators.<Object>toCoreSubscriber(writer)));
-  }
-
-  /** An element is a buffer, or a publisher of the buffers that are flushed together. */
   private static void release(Object element) {
     if (element instanceof DataBuffer buffer) {
       DataBufferUtils.release(buffer);
@@ -87,11 +85,60 @@ final class StreamedBody implements Publisher<Object>, Subscription {
     }
   }
 
+  /** The whole body or one of its groups, which the writer cancels separately. */
+  private final class Part implements Publisher<Object>, Subscription {
+
+    private final Publisher<?> content;
+    private final AtomicBoolean isAbandoned = new AtomicBoolean();
+    private final CompletableFuture<Void> cancelled = new CompletableFuture<>();
+
+    private volatile @Nullable Subscription source;
+    private volatile boolean hasTerminated;
+
+    Part(Publisher<?> content) {
+      this.content = content;
+    }
+
+    @Override
+    public void subscribe(Subscriber<? super Object> writer) {
+      content.subscribe(new Relay(this, Operators.<Object>toCoreSubscriber(writer)));
+    }
+
+    @Override
+    public void request(long n) {
+      requireNonNull(source).request(n);
+    }
+
+    @Override
+    public void cancel() {
+      if (isAbandoned.getAndSet(true)) {
+        return;
+      }
+      if (hasTerminated) {
+        cancelSource();
+        return;
+      }
+      abandoned.add(this);
+      if (isWriteCancelled) {
+        cancelSource();
+      } else {
+        LockedRequest.afterScopes(write, this::cancelSource);
+      }
+    }
+
+    void cancelSource() {
+      requireNonNull(source).cancel();
+      cancelled.complete(null);
+    }
+  }
+
   private final class Relay implements CoreSubscriber<Object> {
 
+    private final Part part;
     private final CoreSubscriber<? super Object> writer;
 
-    Relay(CoreSubscriber<? super Object> writer) {
+    Relay(Part part, CoreSubscriber<? super Object> writer) {
+      this.part = part;
       this.writer = writer;
     }
 
@@ -101,34 +148,35 @@ final class StreamedBody implements Publisher<Object>, Subscription {
     }
 
     @Override
-    public void onSubscribe(Subscription barrier) {
-      writer.onSubscribe(StreamedBody.this);
+    public void onSubscribe(Subscription source) {
+      part.source = source;
+      writer.onSubscribe(part);
     }
 
     @Override
     public void onNext(Object element) {
-      if (isAbandoned.get()) {
+      if (part.isAbandoned.get()) {
         release(element);
       } else {
-        writer.onNext(element);
+        writer.onNext(forWriter(element));
       }
     }
 
     @Override
     public void onError(Throwable error) {
-      hasTerminated = true;
+      part.hasTerminated = true;
       LockedRequest request = LockedRequest.of(write);
       if (request != null) {
         request.onFailure(error);
       }
-      if (!isAbandoned.get()) {
+      if (!part.isAbandoned.get()) {
         writer.onError(error);
       }
     }
 
     @Override
     public void onComplete() {
-      hasTerminated = true;
+      part.hasTerminated = true;
       writer.onComplete();
     }
   }
