@@ -3,7 +3,6 @@ package io.monolock.spring.web;
 
 import java.io.IOException;
 import org.springframework.core.io.buffer.DataBuffer;
-import org.springframework.core.io.buffer.NettyDataBufferFactory;
 import org.springframework.http.HttpHeaders;
 import org.springframework.http.MediaType;
 import org.springframework.http.codec.multipart.Part;
@@ -32,21 +31,12 @@ final class OutlastingExchange extends ServerWebExchangeDecorator {
 
   OutlastingExchange(ServerWebExchange exchange) {
     super(exchange);
-    this.headers = lastingHeaders(exchange);
+    HttpHeaders copy = new HttpHeaders();
+    exchange.getRequest().getHeaders().forEach(copy::addAll);
+    this.headers = HttpHeaders.readOnlyHttpHeaders(copy);
     this.request = new Request(exchange.getRequest());
     this.form = whole(MediaType.APPLICATION_FORM_URLENCODED_VALUE, exchange.getFormData());
     this.parts = whole("multipart/", exchange.getMultipartData());
-  }
-
-  /** Netty does not recycle headers, so its requests are spared the copy. */
-  private static HttpHeaders lastingHeaders(ServerWebExchange exchange) {
-    HttpHeaders original = exchange.getRequest().getHeaders();
-    if (exchange.getResponse().bufferFactory() instanceof NettyDataBufferFactory) {
-      return original;
-    }
-    HttpHeaders copy = new HttpHeaders();
-    original.forEach(copy::addAll);
-    return HttpHeaders.readOnlyHttpHeaders(copy);
   }
 
   /** Must be called before the server has ended the request. */
