@@ -143,7 +143,7 @@ class ClientDisconnectTest {
       return switch (exchange.getRequest().getURI().toString().replaceAll(".*[/?]", "")) {
         case "first-filter" -> locker.withLock(KEY, work).then();
         case "locked" -> locker.withLock("filter", chain.filter(exchange));
-        case "timeout" -> chain.filter(exchange).takeUntilOther(work);
+        case "timeout" -> chain.filter(exchange).takeUntilOther(work).then(Mono.never());
         default -> chain.filter(exchange);
       };
     }
@@ -372,7 +372,7 @@ class ClientDisconnectTest {
     eventually().until(() -> locker().activity().size() == 1);
     next.complete();
 
-    assertThat(output.getAll()).containsOnlyOnce("card expired");
+    assertThat(output.getAll()).containsOnlyOnce("card expired").contains("[inner] failed");
   }
 
   @Test

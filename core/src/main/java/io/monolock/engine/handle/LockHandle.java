@@ -88,7 +88,7 @@ public final class LockHandle implements Lock, HoldListener {
     }
   }
 
-  /** Returns whether a scope of this lock counts in the request. Takes no lock. */
+  /** Returns whether {@link #countScopeInRequest} counts a scope of this lock. Takes no lock. */
   boolean isSingleResultOf(LockedRequest owner) {
     return request == owner && !isForStream() && isValid();
   }
@@ -307,7 +307,7 @@ public final class LockHandle implements Lock, HoldListener {
 
   void onBodyFailed(Throwable error) {
     if (request != null) {
-      request.onFailure(error);
+      request.onFailure(keys(), error);
     }
   }
 

@@ -39,10 +39,10 @@ public final class LockedRequest {
   private final AtomicInteger streams = new AtomicInteger();
 
   /** Each withholds the cancellation of a part of the response that the server has given up. */
-  private final List<Finisher> abandoned = new CopyOnWriteArrayList<>();
+  private final List<Finisher> partFinishers = new CopyOnWriteArrayList<>();
 
   private volatile boolean hasStreamedResponse;
-  private volatile @Nullable Throwable logged;
+  private volatile @Nullable Throwable reported;
   private volatile Set<String> keys = Set.of();
 
   private LockedRequest(BooleanSupplier isResponseStreamed) {
@@ -55,7 +55,11 @@ public final class LockedRequest {
   }
 
   private String name() {
-    return "The request that locked " + LockKeys.shown(keys);
+    return name(keys);
+  }
+
+  private static String name(Set<String> lockKeys) {
+    return "The request that locked " + LockKeys.shown(lockKeys);
   }
 
   /**
@@ -95,7 +99,7 @@ public final class LockedRequest {
             () ->
                 request.singleResults.get()
                     > (around == null ? 0 : around.singleResultsOf(request)));
-    request.abandoned.add(part);
+    request.partFinishers.add(part);
     part.startLike(request.finisher);
     part.around(Mono.never().doOnCancel(cancelPart)).subscribe(null, neverFails -> {}).dispose();
     request.finisher.disposeAtEnd(part::stop);
@@ -119,14 +123,14 @@ public final class LockedRequest {
   public void protect(Set<String> lockKeys, Duration ttl, Scheduler scheduler) {
     keys = lockKeys;
     finisher.start(ttl, scheduler);
-    abandoned.forEach(part -> part.startLike(finisher));
+    partFinishers.forEach(part -> part.startLike(finisher));
   }
 
   /** Adds to the number of scopes for single results. */
   public void countSingleResults(int change) {
     singleResults.addAndGet(change);
     finisher.onConditionChanged();
-    abandoned.forEach(Finisher::onConditionChanged);
+    partFinishers.forEach(Finisher::onConditionChanged);
   }
 
   /** Adds to the number of locked streams. */
@@ -151,7 +155,7 @@ public final class LockedRequest {
     countSingleResults(scopes);
     try {
       CompletableFuture<?> cancellation = finisher.cancellationInFlight();
-      for (Finisher part : abandoned) {
+      for (Finisher part : partFinishers) {
         cancellation = cancellation != null ? cancellation : part.cancellationInFlight();
       }
       if (cancellation == null) {
@@ -181,14 +185,19 @@ public final class LockedRequest {
    * Logs a failure in a stream that has outlasted its client. The cancellation that follows the
    * last scope would overtake it. A failure that passes through several scopes is logged once.
    */
-  public void onFailure(Throwable error) {
+  public void onFailure(Set<String> lockKeys, Throwable error) {
     boolean isFinishing =
         (hasStreamedResponse && finisher.wasDetached())
-            || abandoned.stream().anyMatch(Finisher::wasDetached);
-    if (isFinishing && !error.equals(logged)) {
-      logged = error;
-      Finisher.logFailure(name(), error);
+            || partFinishers.stream().anyMatch(Finisher::wasDetached);
+    if (isFinishing && !error.equals(reported)) {
+      reported = error;
+      Finisher.logFailure(name(lockKeys), error);
     }
+  }
+
+  /** Keeps a failed write from being logged as a failure of the scopes around it. */
+  public void onWriteFailed(Throwable error) {
+    reported = error;
   }
 
   /** Returns the keys of the latest lock for a single result. */

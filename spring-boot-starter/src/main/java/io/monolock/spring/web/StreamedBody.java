@@ -25,17 +25,20 @@ import reactor.util.context.ContextView;
 /**
  * A response body as the server's writer sees it. When the writer gives up a part, that part is
  * cancelled {@linkplain LockedRequest#afterScopes between its scopes}, and its elements are
- * released until then. The application's own cancellation takes effect at once. Thread-safe.
+ * released until then. The application's own cancellation or error takes effect at once.
+ * Thread-safe.
  */
 final class StreamedBody {
 
   private final ContextView write;
+  private final @Nullable LockedRequest request;
   private final Queue<Part> abandoned = new ConcurrentLinkedQueue<>();
 
-  private volatile boolean isWriteCancelled;
+  private volatile boolean hasApplicationEnded;
 
   StreamedBody(ContextView write) {
     this.write = write;
+    this.request = LockedRequest.of(write);
   }
 
   /**
@@ -47,8 +50,7 @@ final class StreamedBody {
    */
   Mono<Void> write(
       Publisher<?> body, Subscription source, Function<Publisher<?>, Mono<Void>> writer) {
-    Part whole = new Part(body);
-    whole.source = source;
+    Part whole = new Part(body, source);
     Mono<Void> end =
         Mono.fromFuture(
             () ->
@@ -58,14 +60,20 @@ final class StreamedBody {
                         .toArray(CompletableFuture<?>[]::new)));
     return writer
         .apply(whole)
-        .doOnError(error -> whole.cancel())
-        .onErrorResume(error -> end.then(Mono.error(error)))
+        .onErrorResume(
+            error -> {
+              if (request != null) {
+                request.onWriteFailed(error);
+              }
+              whole.cancel();
+              return end.then(Mono.error(error));
+            })
         .then(end)
-        .doOnCancel(this::onWriteCancelled);
+        .doOnCancel(this::onApplicationEnded);
   }
 
-  private void onWriteCancelled() {
-    isWriteCancelled = true;
+  private void onApplicationEnded() {
+    hasApplicationEnded = true;
     abandoned.forEach(Part::cancelSource);
   }
 
@@ -74,7 +82,8 @@ final class StreamedBody {
     if (!(element instanceof Publisher<?> group)) {
       return element;
     }
-    return group instanceof Mono ? Mono.fromDirect(new Part(group)) : new Part(group);
+    Part part = new Part(group, null);
+    return group instanceof Mono ? Mono.fromDirect(part) : part; // Netty sends a Mono in one piece.
   }
 
   private static void release(Object element) {
@@ -95,8 +104,9 @@ final class StreamedBody {
     private volatile @Nullable Subscription source;
     private volatile boolean hasTerminated;
 
-    Part(Publisher<?> content) {
+    Part(Publisher<?> content, @Nullable Subscription early) {
       this.content = content;
+      this.source = early;
     }
 
     @Override
@@ -119,7 +129,7 @@ final class StreamedBody {
         return;
       }
       abandoned.add(this);
-      if (isWriteCancelled) {
+      if (hasApplicationEnded) {
         cancelSource();
       } else {
         LockedRequest.afterScopes(write, this::cancelSource);
@@ -142,9 +152,11 @@ final class StreamedBody {
       this.writer = writer;
     }
 
+    /** A servlet container's writer has none. */
     @Override
     public Context currentContext() {
-      return writer.currentContext();
+      Context ofWriter = writer.currentContext();
+      return ofWriter.isEmpty() ? Context.of(write) : ofWriter;
     }
 
     @Override
@@ -165,11 +177,11 @@ final class StreamedBody {
     @Override
     public void onError(Throwable error) {
       part.hasTerminated = true;
-      LockedRequest request = LockedRequest.of(write);
       if (request != null) {
-        request.onFailure(error);
+        request.onFailure(request.keys(), error);
       }
       if (!part.isAbandoned.get()) {
+        onApplicationEnded();
         writer.onError(error);
       }
     }
