@@ -290,7 +290,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
             ? signalled
             : new NullPointerException("the lock body signalled a null error");
     if (!decide()) {
-      Finisher.logFailure(Finisher.nameOfBody(lock.keys()), error);
+      lock.onCancelledBodyFailed(error);
       markStopped();
       return;
     }

@@ -15,6 +15,7 @@ import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.engine.runtime.StoreRequest;
+import io.monolock.internal.adapter.Finisher;
 import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -308,6 +309,12 @@ public final class LockHandle implements Lock, HoldListener {
   void onBodyFailed(Throwable error) {
     if (request != null) {
       request.onFailure(keys(), error);
+    }
+  }
+
+  void onCancelledBodyFailed(Throwable error) {
+    if (request == null || !request.isFailedWrite(error)) {
+      Finisher.logFailure(Finisher.nameOfBody(keys()), error);
     }
   }
 

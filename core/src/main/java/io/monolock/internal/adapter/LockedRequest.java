@@ -42,7 +42,8 @@ public final class LockedRequest {
   private final List<Finisher> partFinishers = new CopyOnWriteArrayList<>();
 
   private volatile boolean hasStreamedResponse;
-  private volatile @Nullable Throwable reported;
+  private volatile @Nullable Throwable logged;
+  private volatile @Nullable Throwable failedWrite;
   private volatile Set<String> keys = Set.of();
 
   private LockedRequest(BooleanSupplier isResponseStreamed) {
@@ -189,15 +190,19 @@ public final class LockedRequest {
     boolean isFinishing =
         (hasStreamedResponse && finisher.wasDetached())
             || partFinishers.stream().anyMatch(Finisher::wasDetached);
-    if (isFinishing && !error.equals(reported)) {
-      reported = error;
+    if (isFinishing && !error.equals(logged) && !isFailedWrite(error)) {
+      logged = error;
       Finisher.logFailure(name(lockKeys), error);
     }
   }
 
   /** Keeps a failed write from being logged as a failure of the scopes around it. */
   public void onWriteFailed(Throwable error) {
-    reported = error;
+    failedWrite = error;
+  }
+
+  public boolean isFailedWrite(Throwable error) {
+    return error.equals(failedWrite);
   }
 
   /** Returns the keys of the latest lock for a single result. */

@@ -180,8 +180,8 @@ final class StreamedBody {
       if (request != null) {
         request.onFailure(request.keys(), error);
       }
+      onApplicationEnded();
       if (!part.isAbandoned.get()) {
-        onApplicationEnded();
         writer.onError(error);
       }
     }

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.reactivestreams.Publisher;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Operators;
@@ -82,9 +83,49 @@ class StreamedBodyTest {
   @Test
   void failedWriteIsNoFailureOfEnclosingScope(CapturedOutput output) {
     Mono<Void> written = write(scope, body -> Flux.merge(Flux.from(body), failure.run()).then());
+    CompletableFuture<Void> response = failDuringScope(locker.withLock("filter", written));
 
-    assertScopeFinishesBefore(failDuringScope(locker.withLock("filter", written)));
+    step.fail(new ArithmeticException("card expired"));
+
+    assertFails(response);
+    assertThat(output).containsOnlyOnce("failed after it was cancelled").contains("card expired");
+  }
+
+  @Test
+  void failedWriteThatOvertakesCancellationIsNotLogged(CapturedOutput output) {
+    Mono<Void> written = write(Mono.never(), body -> failure.run().then());
+    Mono<Void> slowToCancel =
+        new Mono<>() {
+          @Override
+          public void subscribe(CoreSubscriber<? super Void> filter) {
+            filter.onSubscribe(Operators.emptySubscription());
+            written.subscribe(null, filter::onError, null, filter.currentContext());
+          }
+        };
+    Mono<Void> handler = locker.withLock("filter", slowToCancel).takeUntilOther(step.run());
+    CompletableFuture<Void> response =
+        handler.transform(LockOperators.finishOnDisconnect()).toFuture();
+    failure.awaitStart();
+    step.complete();
+    response.join();
+
+    failure.fail(new IOException("broken"));
+
     assertThat(output).doesNotContain("failed after it was cancelled");
+  }
+
+  @Test
+  void ownErrorAfterFailedWriteCancelsScopeInGroupAtOnce() {
+    Step timeout = new Step();
+    Flux<Object> groups = Flux.merge(Mono.just(scope), timeout.run());
+    CompletableFuture<Void> response =
+        failDuringScope(write(groups, body -> Flux.merge(flatten(body), failure.run()).then()));
+    step.assertContinuesWhile(() -> !response.isDone());
+
+    timeout.fail(new IllegalStateException("too late"));
+
+    step.awaitCancellation();
+    assertFails(response);
   }
 
   @Test
