@@ -122,6 +122,7 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   @Override
   public ReactiveLocker build() {
     Tokens.initialize();
+    store.useCommandTimeout(commandTimeout);
     Scheduler scheduler = timer != null ? timer : DefaultTimer.create();
     boolean ownsTimer = timer == null && !DefaultTimer.isShared(scheduler);
     EngineContext engine = new EngineContext(store, scheduler, publishOn, observer, commandTimeout);

@@ -11,9 +11,9 @@ import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.Handshake;
 import io.monolock.redis.connection.LettuceInternals;
 import io.monolock.redis.connection.OwnClient;
-import io.monolock.redis.connection.ReplicaRequirement;
 import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.Topology;
+import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.primary.PrimaryTopology;
 import io.monolock.redis.primary.Servers;
 import io.monolock.redis.support.ErrorMapping;
@@ -36,8 +36,8 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.BiFunction;
-import org.jspecify.annotations.Nullable;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -74,8 +74,12 @@ import reactor.core.scheduler.Scheduler;
  *
  * <p>Calls in flight during a failover fail with a {@linkplain StoreFailure#isTransient()
  * transient} error and may have taken effect. Later calls go to the new primary once it is known.
- * Replication is asynchronous, so the new primary may lack a recent lock and grant it again; {@link
- * Builder#replicas} makes that less likely. Replicas must be read-only, which is the Redis default.
+ * Replicas must be read-only, which is the Redis default.
+ *
+ * <p>A grant counts only if Redis will keep it. It waits for the primary's {@linkplain
+ * Builder#replicas replicas}, and nothing is granted while the server {@linkplain
+ * Builder#allowEviction evicts keys} or for about 3 seconds after a restart that this store has
+ * seen. That takes the commands {@code INFO} and {@code WAIT}; see docs/topologies.md.
  *
  * <p>Calls fail only with {@link StoreFailure}. They may signal on Lettuce's I/O threads, which
  * must not be blocked. A call that has been sent takes effect even if it is cancelled.
@@ -98,6 +102,10 @@ public final class RedisLockStore implements LockStore {
     }
   }
 
+  private interface BackendFactory {
+    Backend create(Builder settings, InvalidationListener listener, Supplier<GrantRules> rules);
+  }
+
   final Topology topology;
 
   private final Mono<Void> cleanup;
@@ -105,17 +113,21 @@ public final class RedisLockStore implements LockStore {
   private final TopologyTransport transport;
   private final ScriptStore locks;
   private final String prefix;
-  private final boolean requiresReplicas;
+  private final AtomicReference<GrantRules> rules;
 
   RedisLockStore(Builder builder, Scheduler scheduler) {
     Handshake.load();
     WakeUps wakeUps = new WakeUps();
     this.prefix = builder.keyPrefix;
-    this.requiresReplicas = builder.replicas != null;
-    Backend backend = builder.backend.apply(builder, wakeUps);
+    this.rules =
+        new AtomicReference<>(
+            new GrantRules(
+                builder.replicas, builder.replicaTimeout, builder.allowsEviction, false));
+    Backend backend =
+        builder.backend.create(builder, wakeUps, () -> Objects.requireNonNull(rules.get()));
     this.topology = backend.topology();
     this.cleanup = backend.cleanup();
-    this.transport = new TopologyTransport(topology, resends, builder.replicas);
+    this.transport = new TopologyTransport(topology, resends, rules);
     this.locks =
         new ScriptStore(
             transport,
@@ -226,10 +238,10 @@ public final class RedisLockStore implements LockStore {
     Objects.requireNonNull(url, "url must not be null");
     RedisURI uri = new RedisUrl("The Redis URL", "pass a RedisClient and a RedisURI").parse(url);
     return new Builder(
-        (settings, listener) -> {
+        (settings, listener, rules) -> {
           OwnClient own = new OwnClient();
           return new Backend(
-              settings.primary(own.client(), own.connector(), List.of(uri), false, listener),
+              settings.primary(own.client(), own.connector(), List.of(uri), false, listener, rules),
               own.shutdown());
         });
   }
@@ -245,7 +257,8 @@ public final class RedisLockStore implements LockStore {
     RedisURI uri = LettuceInternals.uriOf(client);
     return uri == null
         ? new Builder(
-            (settings, listener) -> new Backend(PrimaryTopology.ofUnknownUri(client, listener)))
+            (settings, listener, rules) ->
+                new Backend(PrimaryTopology.ofUnknownUri(client, listener, rules)))
         : builder(client, uri);
   }
 
@@ -285,7 +298,8 @@ public final class RedisLockStore implements LockStore {
   public static Builder builder(RedisClusterClient client) {
     Objects.requireNonNull(client, "client must not be null");
     return new Builder(
-        (settings, wakeUps) -> new Backend(new ClusterTopology(client, null, wakeUps)));
+        (settings, wakeUps, rules) ->
+            new Backend(new ClusterTopology(client, null, wakeUps, rules)));
   }
 
   /**
@@ -301,26 +315,31 @@ public final class RedisLockStore implements LockStore {
     Objects.requireNonNull(client, "client must not be null");
     Objects.requireNonNull(uri, "uri must not be null");
     return new Builder(
-        (settings, wakeUps) -> new Backend(new ClusterTopology(client, uri, wakeUps)));
+        (settings, wakeUps, rules) ->
+            new Backend(new ClusterTopology(client, uri, wakeUps, rules)));
   }
 
   private static Builder on(RedisClient client, List<RedisURI> uris, boolean isList) {
     return new Builder(
-        (settings, listener) ->
-            new Backend(settings.primary(client, new Connector(), uris, isList, listener)));
+        (settings, listener, rules) ->
+            new Backend(settings.primary(client, new Connector(), uris, isList, listener, rules)));
   }
 
   /** Settings of a store. A builder can build several stores. */
   public static final class Builder {
 
-    private final BiFunction<Builder, InvalidationListener, Backend> backend;
-    private @Nullable ReplicaRequirement replicas;
+    private static final Duration MAX_REPLICA_TIMEOUT = Duration.ofHours(24);
+
+    private final BackendFactory backend;
+    private int replicas = GrantRules.DEFAULT.replicas();
+    private Duration replicaTimeout = GrantRules.DEFAULT.timeout();
+    private boolean allowsEviction;
     private String keyPrefix = "";
     private boolean trustsReplicas;
     private boolean hashTagAuxiliaryKeys;
     private boolean parkAttempts = true;
 
-    private Builder(BiFunction<Builder, InvalidationListener, Backend> backend) {
+    private Builder(BackendFactory backend) {
       this.backend = backend;
     }
 
@@ -329,9 +348,10 @@ public final class RedisLockStore implements LockStore {
         Connector connector,
         List<RedisURI> uris,
         boolean isList,
-        InvalidationListener listener) {
+        InvalidationListener listener,
+        Supplier<GrantRules> rules) {
       return new PrimaryTopology(
-          client, connector, new Servers(uris, isList, trustsReplicas), keyPrefix, listener);
+          client, connector, new Servers(uris, isList, trustsReplicas), keyPrefix, listener, rules);
     }
 
     /**
@@ -405,26 +425,63 @@ public final class RedisLockStore implements LockStore {
     }
 
     /**
-     * Requires replicas to acknowledge each grant and transfer, using {@code WAIT}. If too few do
-     * so in time, the call fails with a transient {@link StoreFailure} of reason {@code
-     * NOT_REPLICATED}, and the locker retries or releases the keys. By default, grants do not wait
-     * for replicas.
+     * Sets a fixed number of replicas that must confirm each grant and transfer. By default, a
+     * grant waits for the replicas that the primary has, and a failed replica stops counting after
+     * 5 to 30 seconds. With a fixed number, every grant fails for as long as fewer confirm it.
      *
-     * <p>This adds a round trip and the replication delay to each grant. Grants use a separate
-     * connection, so they do not delay extensions and releases, and concurrent grants share one
-     * {@code WAIT}.
+     * <p>If too few confirm in time, the call fails with a transient {@link StoreFailure} of reason
+     * {@code NOT_REPLICATED}, and the locker retries or releases the keys.
      *
      * <p>A lock can still be lost if a replica without it is promoted or a replica restarts empty.
      * Extensions do not wait for replicas, so after a failover a lock may expire as if its last
      * extension had not happened.
      *
-     * @param number the number of replicas, at least 1; every grant fails if the server has fewer
+     * @param number the number of replicas; zero turns waiting off
      * @param timeout 1 ms to 24 hours, rounded up to milliseconds; keep it below half of the
-     *     locker's {@code commandTimeout}
+     *     locker's {@code commandTimeout}. It is ignored if the number is zero.
      * @return this builder
+     * @throws IllegalArgumentException if the number is negative or the timeout is out of range
      */
     public Builder replicas(int number, Duration timeout) {
-      replicas = new ReplicaRequirement(number, timeout);
+      if (number < 0) {
+        throw new IllegalArgumentException("replicas must be zero or more, was " + number);
+      }
+      if (number > 0) {
+        replicaTimeout(timeout);
+      }
+      replicas = number;
+      return this;
+    }
+
+    /**
+     * Sets how long a grant waits for replicas. Unless their {@linkplain #replicas number} is
+     * fixed, it waits for at most two fifths of the locker's {@code commandTimeout}.
+     *
+     * @param timeout 1 ms to 24 hours, rounded up to milliseconds; 500 ms by default
+     * @return this builder
+     * @throws IllegalArgumentException if the timeout is out of range
+     */
+    public Builder replicaTimeout(Duration timeout) {
+      Objects.requireNonNull(timeout, "timeout must not be null");
+      if (timeout.isNegative() || timeout.isZero() || timeout.compareTo(MAX_REPLICA_TIMEOUT) > 0) {
+        throw new IllegalArgumentException(
+            "timeout must be between 1 ms and 24 hours, was " + timeout);
+      }
+      replicaTimeout = Duration.ofMillis(timeout.plusNanos(999_999).toMillis());
+      return this;
+    }
+
+    /**
+     * Sets whether to grant locks while Redis evicts keys. <b>An evicted lock can then have two
+     * holders.</b> Otherwise attempts fail with a transient {@link StoreFailure} of reason {@code
+     * NOT_DURABLE} until a minute after the last eviction, and for as long as a server that has
+     * evicted keys uses over 90% of its {@code maxmemory}.
+     *
+     * @param allowed whether to accept that risk; {@code false} by default
+     * @return this builder
+     */
+    public Builder allowEviction(boolean allowed) {
+      allowsEviction = allowed;
       return this;
     }
 
@@ -450,7 +507,7 @@ public final class RedisLockStore implements LockStore {
    */
   public Mono<Void> warmUp() {
     return topology
-        .warmUp(requiresReplicas)
+        .warmUp()
         // Without a pause, a retry would spin on the thread that closes the store.
         .onErrorResume(
             e -> e instanceof StoreFailure failure && ErrorMapping.isShutdown(failure),
@@ -633,6 +690,11 @@ public final class RedisLockStore implements LockStore {
     return Flux.defer(() -> Flux.fromIterable(transport.warnings()))
         .concatWith(topology.warnings())
         .onErrorStop();
+  }
+
+  @Override
+  public void useCommandTimeout(Duration timeout) {
+    rules.updateAndGet(current -> current.within(timeout));
   }
 
   @Override

@@ -6,12 +6,12 @@ import io.monolock.internal.FailureMark;
 import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
-import io.monolock.redis.connection.ReplicaRequirement;
 import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.ScriptCall;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.connection.Topology.Purpose;
+import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
@@ -19,7 +19,10 @@ import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -30,47 +33,38 @@ final class TopologyTransport implements ScriptTransport {
 
   private final Topology topology;
   private final Resends resends;
-  private final @Nullable ReplicaRequirement replicas;
+  private final AtomicReference<GrantRules> rules;
   private final FailedAcquisitions failures = new FailedAcquisitions(System::nanoTime);
 
-  TopologyTransport(Topology topology, Resends resends, @Nullable ReplicaRequirement replicas) {
+  TopologyTransport(Topology topology, Resends resends, AtomicReference<GrantRules> rules) {
     this.topology = topology;
     this.resends = resends;
-    this.replicas = replicas;
+    this.rules = rules;
   }
 
   @Override
   public <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder) {
     Route route = topology.route(request.keys()[0], tracked ? Purpose.ATTEMPT : Purpose.ANY);
-    return new ScriptCall<>(route, resends, request, (reply, connection) -> decoder.apply(reply));
+    return new ScriptCall<>(route, resends, request, decoder);
   }
 
   @Override
-  public <T> Mono<T> runReplicated(
-      ScriptRequest request, Function<Object, T> decoder, Predicate<T> isGrant) {
-    ReplicaRequirement required = replicas;
-    if (required == null) {
-      return run(request, false, decoder);
-    }
-    return new ScriptCall<Mono<T>>(
-            topology.route(request.keys()[0], Purpose.GRANT),
-            resends,
-            request,
-            (reply, connection) -> {
-              T result = decoder.apply(reply);
-              return isGrant.test(result)
-                  ? connection.replicaAcks.awaitReplication(required).thenReturn(result)
-                  : Mono.just(result);
-            })
-        .flatMap(Function.identity());
+  public <T> Mono<T> runGrant(
+      ScriptRequest request,
+      boolean tracked,
+      Predicate<Object> isGrant,
+      BiFunction<Object, @Nullable StoreFailure, T> decoder) {
+    Route route = topology.route(request.keys()[0], tracked ? Purpose.ATTEMPT : Purpose.GRANT);
+    return new ScriptCall<>(route, resends, request, isGrant, decoder);
   }
 
   @Override
-  public Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest request) {
+  public Mono<ParkedReply> runParked(
+      String[] lists, Duration timeout, ScriptRequest request, Predicate<Object> isGrant) {
     return Mono.defer(
         () -> {
           ParkingConnections pool = topology.parking(request.keys()[0]);
-          return pool == null ? Mono.empty() : pool.run(lists, timeout, resends, request);
+          return pool == null ? Mono.empty() : pool.run(lists, timeout, resends, request, isGrant);
         });
   }
 
@@ -103,8 +97,12 @@ final class TopologyTransport implements ScriptTransport {
   }
 
   @Override
-  public boolean requiresReplicas() {
-    return replicas != null;
+  public void becomeMember() {
+    if (Objects.requireNonNull(rules.get()).isStrict()) {
+      throw new IllegalArgumentException(
+          "A quorum member must be built without replicas(...); the quorum provides the redundancy");
+    }
+    rules.updateAndGet(GrantRules::asMember);
   }
 
   @Override

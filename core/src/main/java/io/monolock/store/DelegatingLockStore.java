@@ -128,6 +128,11 @@ public abstract class DelegatingLockStore implements LockStore {
   }
 
   @Override
+  public void useCommandTimeout(Duration timeout) {
+    store.useCommandTimeout(timeout);
+  }
+
+  @Override
   public Duration overdue(Duration timeout) {
     return store.overdue(timeout);
   }

@@ -417,6 +417,14 @@ public interface LockStore {
   }
 
   /**
+   * Tells the store the command timeout of a locker, so that it can keep its own waits shorter. It
+   * is called when the locker is built and must not perform I/O. By default it does nothing.
+   *
+   * @param timeout the locker's command timeout
+   */
+  default void useCommandTimeout(Duration timeout) {}
+
+  /**
    * Notifies the store that a call has exceeded the command timeout. By default it does nothing.
    *
    * <p>If a connection has answered none of its in-flight calls for that long, the store should

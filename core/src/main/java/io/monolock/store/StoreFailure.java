@@ -24,6 +24,9 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   /** Whether the operation may have been partly applied. */
   private final boolean isHalfDone;
 
+  /** Whether the token is known to have newly acquired the keys. */
+  private final boolean isAfterFreshGrant;
+
   /** The node that the call was for, if the store has named it. */
   private final @Nullable String node;
 
@@ -37,7 +40,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    */
   public StoreFailure(
       Reason reason, boolean isTransient, String message, @Nullable Throwable cause) {
-    this(reason, isTransient, message, cause, false, null);
+    this(reason, isTransient, message, cause, false, false, null);
   }
 
   private StoreFailure(
@@ -46,11 +49,13 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
       String message,
       @Nullable Throwable cause,
       boolean isHalfDone,
+      boolean isAfterFreshGrant,
       @Nullable String node) {
     super(message, cause);
     this.reason = reason;
     this.isTransient = isTransient;
     this.isHalfDone = isHalfDone;
+    this.isAfterFreshGrant = isAfterFreshGrant;
     this.node = node;
   }
 
@@ -64,7 +69,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a failure for which {@link #isUnknownReply} is true
    */
   public static StoreFailure unknownReply(String message, @Nullable Throwable cause) {
-    return new StoreFailure(Reason.SERVER_STATE, false, message, cause, true, null);
+    return new StoreFailure(Reason.SERVER_STATE, false, message, cause, true, false, null);
   }
 
   /**
@@ -106,7 +111,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   public boolean isInDoubt() {
     return switch (reason) {
       case TIMEOUT, UNKNOWN_OUTCOME, NOT_REPLICATED -> true;
-      case UNAVAILABLE, SERVER_STATE, PERMISSION, MISUSE -> isHalfDone;
+      case UNAVAILABLE, SERVER_STATE, NOT_DURABLE, PERMISSION, MISUSE -> isHalfDone;
     };
   }
 
@@ -117,20 +122,45 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a copy with the same reason that is in doubt
    */
   public StoreFailure halfDone() {
-    return new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), true, node);
+    return new StoreFailure(
+        reason, isTransient, "" + getMessage(), getCause(), true, isAfterFreshGrant, node);
+  }
+
+  /**
+   * Marks the failure of an acquisition whose token has newly acquired the keys, but whose grant
+   * does not count. The locker then releases the keys even if the caller has supplied the token.
+   *
+   * @return a copy with the same reason that is in doubt
+   */
+  public StoreFailure afterFreshGrant() {
+    return new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), true, true, node);
+  }
+
+  /**
+   * Returns whether the keys of the failed acquisition are known to be newly acquired.
+   *
+   * @return {@code true} for a failure created by {@link #afterFreshGrant}
+   */
+  public boolean isAfterFreshGrant() {
+    return isAfterFreshGrant;
   }
 
   /**
    * Converts the failure of one step into the failure of a multi-step operation whose other steps
    * may have taken effect.
    *
-   * @return this failure if it is permanent or already in doubt; otherwise an {@code
-   *     UNKNOWN_OUTCOME} failure caused by it
+   * @return this failure if it is permanent or already in doubt, and a copy that is in doubt if it
+   *     {@linkplain Reason#withholdsGrants withholds grants}; otherwise an {@code UNKNOWN_OUTCOME}
+   *     failure caused by it
    */
   public StoreFailure inDoubt() {
-    return isInDoubt() || !isTransient
-        ? this
-        : new StoreFailure(Reason.UNKNOWN_OUTCOME, true, "" + getMessage(), this, false, node);
+    if (isInDoubt() || !isTransient) {
+      return this;
+    }
+    return reason.withholdsGrants()
+        ? halfDone()
+        : new StoreFailure(
+            Reason.UNKNOWN_OUTCOME, true, "" + getMessage(), this, false, false, node);
   }
 
   /**
@@ -147,6 +177,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
             "" + getMessage(),
             getCause(),
             isHalfDone,
+            isAfterFreshGrant,
             requireNonNull(node, "node"));
     Stream.of(getSuppressed()).forEach(copy::addSuppressed);
     return copy;

@@ -25,6 +25,12 @@ public interface StoreProblem {
     SERVER_STATE,
     /** The server has too few replicas to accept or confirm a write. */
     NOT_REPLICATED,
+
+    /**
+     * The server may have lost a lock that is still held, because it is evicting keys or has just
+     * restarted. Nothing is granted until that has passed.
+     */
+    NOT_DURABLE,
     /**
      * Authentication, an ACL check or TLS certificate validation failed. See {@code
      * docs/operations.md} for the required permissions.
@@ -34,7 +40,17 @@ public interface StoreProblem {
      * The request can never succeed, for example because a key contains application data or the
      * keys span hash slots.
      */
-    MISUSE
+    MISUSE;
+
+    /**
+     * Returns whether a working server's grants do not count because they could be lost. That is
+     * not an outage: another process may hold the lock.
+     *
+     * @return {@code true} for {@link #NOT_REPLICATED} and {@link #NOT_DURABLE}
+     */
+    public boolean withholdsGrants() {
+      return this == NOT_REPLICATED || this == NOT_DURABLE;
+    }
   }
 
   /**

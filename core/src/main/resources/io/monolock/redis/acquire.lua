@@ -5,15 +5,15 @@
 -- arg metadata  text to store with the token
 -- arg ttl       TTL in ms
 -- arg fenced    '1' to issue a fencing token (optional)
--- arg style     '1' if tracked, '2' for a tracked dry run that takes nothing (optional)
+-- arg style     '1' if tracked (optional)
 -- Returns  a code; see reply.lua
-local TRACKED, DRY_RUN = '1', '2'
+local TRACKED = '1'
 local token, ttl, fenced = ARGV[ARG.token], ARGV[ARG.ttl], ARGV[ARG.fenced] == '1'
 local value, style = token .. ARGV[ARG.metadata], ARGV[ARG.style]
 local count = fenced and #KEYS / 2 or #KEYS
 
 -- A tracked attempt is a retry. It usually finds the key held, so it skips the short path.
-local isFirst = style ~= TRACKED and style ~= DRY_RUN
+local isFirst = style ~= TRACKED
 if #KEYS == 1 and isFirst and redis.call('SET', KEYS[1], value, 'NX', 'PX', ttl) then
   return Reply.GRANTED
 elseif fenced and count == 1 and isFirst and redis.pcall('SETRANGE', KEYS[1], '0', '') == 0 then
@@ -40,15 +40,10 @@ for key = 1, count do
     ttls[key] = Clock.format(math.max(redis.call('PTTL', KEYS[key]), ttl + 0))
   elseif current then
     wait, shared = math.max(wait or 0, Lock.ttl(key)), shared or Lock.isShared(current)
-  elseif style == DRY_RUN then
-    -- Tracks the free key, which another client may take before the real attempt.
-    redis.call('PTTL', KEYS[key])
   end
 end
 if wait then
   return Reply.busy(wait, 0, shared)
-elseif style == DRY_RUN then
-  return Reply.GRANTED
 end
 
 local fencingToken, failure

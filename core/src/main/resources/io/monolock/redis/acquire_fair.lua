@@ -40,12 +40,6 @@ if refusal then
     redis.call('DEL', KEYS[lock])
   end
   return refusal
-elseif Request.isDryRun then
-  -- Tracks the free keys, which another client may take before the real attempt.
-  for lock = 1, count do
-    redis.call('PTTL', KEYS[lock])
-  end
-  return Attempt.grant(attempt)
 end
 
 local fencingToken

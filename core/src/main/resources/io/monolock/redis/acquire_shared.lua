@@ -60,8 +60,8 @@ local refusal = Attempt.decide(attempt, needed, shared, function(lock)
   end
   return Holders.waitForPermit(sets[lock], Request.permits, weight)
 end)
-if refusal or Request.isDryRun then
-  return refusal or Attempt.grant(attempt)
+if refusal then
+  return refusal
 end
 
 for _, set in ipairs(from and {} or sets) do

@@ -178,12 +178,12 @@ function Attempt.untrack(attempt, lock)
   end
 end
 
--- Removes a waiter from the queues, except in a dry run, and returns the granted reply. An entry goes
+-- Removes a waiter from the queues, and returns the granted reply. An entry goes
 -- only together with its ticket, so a caller that does not wait leaves the entry of its token alone.
 function Attempt.grant(attempt, reentered, fencingToken)
   for lock = 1, Request.count do
     local own, ticket = attempt.own[lock], Request.TICKETS * Request.count + lock
-    if own and Request.isWaiter and not Request.isDryRun then
+    if own and Request.isWaiter then
       Queue.remove(attempt.queues[lock], own)
       redis.call('DEL', KEYS[ticket])
     end

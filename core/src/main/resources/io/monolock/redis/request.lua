@@ -6,7 +6,7 @@
 -- arg metadata  text to store with the token
 -- arg ttl       TTL in ms
 -- arg fenced    '1' to issue a fencing token
--- arg style     '1' if tracked, '2' for a tracked dry run that queues the caller but takes nothing
+-- arg style     '1' if tracked
 -- arg permits   the maximum number of holders; '0' for unlimited
 -- arg waited    time waited in microseconds
 -- arg entry     if refused: '0' do not queue, '1' keep the queue entry, '2' create or move it;
@@ -17,7 +17,7 @@ local Request = {
   -- The order of the groups in KEYS.
   QUEUES = 3, OVERFLOWS = 4, TICKETS = 5,
   token = ARGV[ARG.token], ttl = ARGV[ARG.ttl], fenced = ARGV[ARG.fenced] == '1',
-  isTracked = ARGV[ARG.style] == '1' or ARGV[ARG.style] == '2', isDryRun = ARGV[ARG.style] == '2',
+  isTracked = ARGV[ARG.style] == '1',
   permits = ARGV[ARG.permits] == '0' and math.huge or tonumber(ARGV[ARG.permits]), waited = ARGV[ARG.waited],
   isWaiter = ARGV[ARG.entry] ~= '0', isParked = ARGV[ARG.entry] == '3',
   keepsEntry = ARGV[ARG.entry] == '1' or ARGV[ARG.entry] == '3', from = ARGV[ARG.from],

@@ -14,7 +14,7 @@ local Shortcut = {
 function Shortcut.isUncontended()
   local entry, style = ARGV[ARG.entry], ARGV[ARG.style]
   return #KEYS == (entry == '0' and Shortcut.KEYS_WITHOUT_TICKET or entry == '2' and Shortcut.KEYS_WITH_TICKET)
-      and ARGV[ARG.fenced] ~= '1' and style ~= '1' and style ~= '2' and not ARGV[ARG.from]
+      and ARGV[ARG.fenced] ~= '1' and style ~= '1' and not ARGV[ARG.from]
       and #redis.call('HGETALL', KEYS[Shortcut.QUEUE]) == 0
 end
 

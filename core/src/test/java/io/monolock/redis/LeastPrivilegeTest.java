@@ -41,7 +41,10 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
   private static final Duration LIMIT = Duration.ofSeconds(30);
   private static final LockOptions OPTIONS = LockOptions.of(LONG).waitAtMost(LIMIT);
   private static final String CAROL = "Alice-Alice-Alice-Alix";
-  private static final String TRACKING = "+client|tracking";
+
+  /** Wake-ups and the checks of grants have tests of their own. */
+  private static final List<String> NOT_FOR_OPERATIONS =
+      List.of("+client|tracking", "+info", "+wait");
 
   private final RedisServer server;
   private DocumentedUser user;
@@ -180,7 +183,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
         .flatMap(
             name ->
                 DocumentedUser.named(name).commands().stream()
-                    .filter(permission -> !permission.equals(TRACKING))
+                    .filter(permission -> !NOT_FOR_OPERATIONS.contains(permission))
                     .map(permission -> new Object[] {name, permission}));
   }
 

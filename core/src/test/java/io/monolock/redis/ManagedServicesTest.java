@@ -220,7 +220,7 @@ class ManagedServicesTest {
   }
 
   @Test
-  void onlyScriptsAreSentAfterHandshake() {
+  void onlyScriptsAndInfoAreSentAfterHandshake() {
     RedisServer server = lockers.closing(RedisServer.start());
     try (CommandRecorder recorder = CommandRecorder.of(server)) {
       ReactiveLocker locker = lockers.on(server.uri());
@@ -233,7 +233,7 @@ class ManagedServicesTest {
       await()
           .atMost(LIMIT)
           .until(() -> names(recorder).stream().filter("evalsha"::equals).count() >= 5);
-      assertThat(names(recorder)).isSubsetOf("eval", "evalsha", "hello", "client", "acl");
+      assertThat(names(recorder)).isSubsetOf("eval", "evalsha", "info", "hello", "client", "acl");
     }
   }
 

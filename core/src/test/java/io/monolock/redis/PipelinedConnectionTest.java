@@ -209,7 +209,7 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
                         new RedisCommandExecutionException("WRONGPASS")),
             CompletableFuture::completedFuture);
 
-    Mono<Object> call = new ScriptCall<>(shared, new Resends(), REQUEST, (value, over) -> value);
+    Mono<Object> call = new ScriptCall<>(shared, new Resends(), REQUEST, value -> value);
 
     assertThat(failure(call).reason()).isEqualTo(Reason.PERMISSION);
   }
@@ -218,8 +218,7 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
   void callLostWithConnectionHasUnknownOutcome() {
     ReconnectingConnection shared =
         new ReconnectingConnection(attempt -> CompletableFuture.completedFuture(link));
-    ScriptCall<Object> call =
-        new ScriptCall<>(shared, new Resends(), REQUEST, (value, over) -> value);
+    ScriptCall<Object> call = new ScriptCall<>(shared, new Resends(), REQUEST, value -> value);
     assertThat(failure(call).reason()).isEqualTo(Reason.UNKNOWN_OUTCOME);
   }
 }

@@ -95,6 +95,12 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
 
   /** Starts an acquisition that blocks in WAIT because replication is cut. */
   private CompletableFuture<Grant> startBlockedGrant(RedisLockStore store) {
+    // Caches the script, so that the blocked WAIT follows the grant and not a NOSCRIPT error.
+    acquire(
+        closedAfterTest(
+            RedisLockStore.builder(client, uri(pair.primary())).replicas(0, LONG).build()),
+        key(0),
+        ALICE);
     CompletableFuture<Grant> grant = store.acquire(key(0), ALICE, "", LONG, false).toFuture();
     await().until(() -> blocked() == 1);
     return grant;
@@ -157,14 +163,12 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
         .hasMessageContaining("1 of 2 replicas");
   }
 
-  @ParameterizedTest
-  @ValueSource(ints = {0, -1})
-  void replicaCountBelowOneIsRejectedWithHint(int number) {
+  @Test
+  void negativeReplicaCountIsRejected() {
     assertThatIllegalArgumentException()
         .isThrownBy(
-            () -> RedisLockStore.builder(client, uri(pair.primary())).replicas(number, SHORT_WAIT))
-        .withMessageContaining("replicas must be 1 or more, was " + number)
-        .withMessageContaining("leave replicas(...) out");
+            () -> RedisLockStore.builder(client, uri(pair.primary())).replicas(-1, SHORT_WAIT))
+        .withMessageContaining("replicas must be zero or more, was -1");
   }
 
   @ParameterizedTest
@@ -381,12 +385,11 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   }
 
   @Test
-  void grantSendsOneWaitCommandAndRefusalNone() {
+  void grantSendsOneWaitCommand() {
     RedisLockStore store = store(1, LONG_WAIT);
     acquire(store, A, ALICE);
     try (CommandRecorder recorder = CommandRecorder.of(pair.primary())) {
       acquire(store, B, BOB);
-      acquire(store, A, BOB);
       assertThat(recorder.commands("WAIT")).hasSize(1);
     }
   }
@@ -403,7 +406,6 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     for (int i = 0; i < 80; i++) {
       pair.primary().command("DEL", "key:0");
       int before = wakeUps.get();
-      // The attempt reads the key on the tracked connection before another connection writes it.
       assertThat(result(view.acquire(key(0), ALICE, "", LONG, false))).isInstanceOf(Granted.class);
       await()
           .pollDelay(Duration.ZERO)

@@ -16,6 +16,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Topology;
+import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.primary.PrimaryTopology;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.redis.waiting.WakeUps;
@@ -74,8 +75,11 @@ class RestartTest {
     RedisServer server = server();
     RedisClient client = lockers.closing(RedisClient.create(server.uri()));
     Topology topology =
-        lockers.closing(new Closing(PrimaryTopology.ofUnknownUri(client, new WakeUps()))).topology;
-    get(topology.warmUp(false));
+        lockers.closing(
+                new Closing(
+                    PrimaryTopology.ofUnknownUri(client, new WakeUps(), () -> GrantRules.DEFAULT)))
+            .topology;
+    get(topology.warmUp());
     CompletableFuture<String> signal = topology.primaryChanges().asFlux().next().toFuture();
 
     server.kill();

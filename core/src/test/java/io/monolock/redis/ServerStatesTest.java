@@ -299,7 +299,7 @@ class ServerStatesTest extends RedisStoreTestBase {
                 ScriptRequest.ReplyType.INTEGER,
                 new String[] {"lock:a"},
                 ALICE),
-            (reply, over) -> List.<Boolean>of().get(0));
+            reply -> List.<Boolean>of().get(0));
 
     assertThat(failure(call).isInDoubt()).isTrue();
   }

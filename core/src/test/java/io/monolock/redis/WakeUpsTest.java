@@ -15,6 +15,7 @@ import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.RedisNode;
+import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
@@ -552,7 +553,9 @@ class WakeUpsTest extends RedisStoreTestBase {
           return CompletableFuture.failedFuture(new RedisException("by test"));
         };
     WakeUps wakeUps = new WakeUps();
-    RedisNode node = new RedisNode(down, wakeUps, key -> false, new PrimaryChanges(), "down");
+    RedisNode node =
+        new RedisNode(
+            down, () -> GrantRules.DEFAULT, wakeUps, key -> false, new PrimaryChanges(), "down");
     Disposable waiter = wakeUps.of(A, new String[] {"lock:a"}, node::ensureTracking).subscribe();
 
     await().during(Duration.ofSeconds(2)).until(() -> opened.get() == 1);

@@ -204,6 +204,14 @@ final class Broadcast<A> {
     Reason common = reasons.size() == 1 ? failures.get(0).reason() : Reason.UNAVAILABLE;
     boolean isInDoubt = failures.stream().anyMatch(StoreFailure::isInDoubt);
     String why = String.format(Locale.ROOT, "only %s, %d are needed", available, quorum.majority());
+    List<StoreFailure> withheld =
+        failures.stream().filter(one -> one.reason().withholdsGrants()).toList();
+    int others = failures.size() - withheld.size();
+    if (!withheld.isEmpty() && quorum.members.size() - others >= quorum.majority()) {
+      // A majority works, so this is no outage.
+      StoreFailure whole = failure(withheld.get(0).reason(), true, why, withheld);
+      return isInDoubt ? whole.halfDone() : whole;
+    }
     return failure(isInDoubt ? inDoubt : common, true, why, failures);
   }
 

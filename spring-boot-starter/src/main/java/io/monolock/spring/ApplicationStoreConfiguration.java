@@ -28,6 +28,7 @@ class ApplicationStoreConfiguration {
       rejectUnlessDefault(binder, "monolock.key-prefix", "");
       rejectUnlessDefault(binder, "monolock.hash-tag-auxiliary-keys", false);
       rejectUnlessDefault(binder, "monolock.park-attempts", true);
+      rejectUnlessDefault(binder, "monolock.allow-eviction", false);
       // The application may read this name itself to build its store.
       if (binder.bind("monolock.replicas.count", String.class).isBound()) {
         LOG.warn(

@@ -223,7 +223,8 @@ public @interface Locked {
    *   <li>{@link io.monolock.LockNotAcquiredException}: the lock is still busy when the wait ends.
    *   <li>{@link io.monolock.LockStoreException}: a transient store failure. It still reaches the
    *       locker's observers, and is logged at most every 10 seconds per method. A permanent
-   *       failure and an {@linkplain io.monolock.LockStoreException#isLimitExceeded exceeded limit}
+   *       failure, an {@linkplain io.monolock.LockStoreException#isLimitExceeded exceeded limit}
+   *       and a {@linkplain io.monolock.store.StoreProblem.Reason#withholdsGrants withheld grant}
    *       reach the caller. In rare cases, Lettuce reports a rejected login as a closed connection,
    *       which is a transient failure.
    * </ul>

@@ -132,7 +132,8 @@ class PropertyInputTest {
   @CsvSource({
     "monolock.key-prefix, true",
     "monolock.hash-tag-auxiliary-keys, true",
-    "monolock.park-attempts, false"
+    "monolock.park-attempts, false",
+    "monolock.allow-eviction, true"
   })
   void storeSettingsAreRejectedWithCustomStore(String property, String value) {
     with(Map.of("monolock.store", "redis ", property, value))

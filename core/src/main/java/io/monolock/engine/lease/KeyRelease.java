@@ -241,7 +241,8 @@ final class KeyRelease extends Release implements KeyedSet.Element {
     @Override
     protected void onFailure(StoreFailure failure) {
       if (!isFinished()) {
-        if (failure.isInDoubt() || (transfer && holdWasValid)) {
+        // A permanent failure of a transfer does not show whether its release took effect.
+        if (failure.isInDoubt() || (transfer && holdWasValid && !failure.isTransient())) {
           possiblyFreedAt = Math.min(possiblyFreedAt, Hold.deadline(sentAt, keepFor));
         }
         onCommandFailed(failure, transfer);

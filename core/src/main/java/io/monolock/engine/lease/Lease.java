@@ -355,6 +355,15 @@ public final class Lease {
     advance();
   }
 
+  /**
+   * Handles newly acquired keys whose grant does not count. A secret token's are in doubt anyway.
+   */
+  public void onGrantWithheld(LockKeys keys) {
+    if (tokenExposed) {
+      releaseIfUnused(keys);
+    }
+  }
+
   /** Starts a hold on keys that the store has confirmed as already owned by the token. */
   public Hold attach(Acquisition acquisition, OptionalLong fencingToken, long requestedAt) {
     grantTimes = new GrantTimes(requestedAt, engine.now(), Nanos.PAST, false);

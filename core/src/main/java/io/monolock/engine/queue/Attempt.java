@@ -328,6 +328,9 @@ final class Attempt extends LeaseCommand<Grant> {
   @Override
   protected void afterStoreFailure(StoreFailure failure) {
     engine.acquisitionLog().afterStoreFailure(failure);
+    if (failure.isAfterFreshGrant()) {
+      lease().onGrantWithheld(keys());
+    }
   }
 
   /** Not retried, because an entry in the store's queue expires after a few seconds anyway. */

@@ -63,7 +63,12 @@ record LastResponse(
     if (Failures.isErrorReply(newFailure)) {
       return with(false, newFailure);
     }
-    return Failures.isErrorReply(lastFailure) ? this : with(isBusy, newFailure);
+    // The server may have failed while it withheld a grant, and that must not hide the outage.
+    boolean isKept =
+        lastFailure != null
+            && Failures.isErrorReply(lastFailure)
+            && !lastFailure.reason().withholdsGrants();
+    return isKept ? this : with(isBusy, newFailure);
   }
 
   /** Lets a failure count if the refusal before it no longer does. */

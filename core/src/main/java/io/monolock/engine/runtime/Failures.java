@@ -116,7 +116,7 @@ public final class Failures {
   static boolean isErrorReply(StoreProblem.Reason reason) {
     return switch (reason) {
       case UNAVAILABLE, TIMEOUT, UNKNOWN_OUTCOME -> false;
-      case SERVER_STATE, NOT_REPLICATED, PERMISSION, MISUSE -> true;
+      case SERVER_STATE, NOT_REPLICATED, NOT_DURABLE, PERMISSION, MISUSE -> true;
     };
   }
 }

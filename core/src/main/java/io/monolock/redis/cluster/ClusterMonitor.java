@@ -104,6 +104,12 @@ final class ClusterMonitor {
     refresh();
   }
 
+  /** Returns whether the cluster has a node that is not a primary. */
+  boolean hasReplicas() {
+    SlotMap map = currentSlots();
+    return !map.nodes().stream().allMatch(map::mayHaveSlots);
+  }
+
   /** Returns the primaries that own slots. */
   Stream<Primary> owners() {
     return currentSlots().owners().stream().map(this::primary);

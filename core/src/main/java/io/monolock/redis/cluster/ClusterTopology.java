@@ -14,6 +14,8 @@ import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.Topology;
+import io.monolock.redis.durability.GrantRules;
+import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.support.Address;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.HashSlots;
@@ -23,6 +25,7 @@ import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.Exceptions;
 import reactor.core.publisher.Flux;
@@ -42,6 +45,7 @@ public final class ClusterTopology implements Topology {
 
   private final ClusterNodes nodes;
   private final InvalidationListener listener;
+  private final Supplier<GrantRules> rules;
   private final PrimaryChanges changes = new PrimaryChanges();
   private final ConnectWarning seedWarning;
   private final ClusterMonitor monitor;
@@ -50,10 +54,14 @@ public final class ClusterTopology implements Topology {
    * @param settings how to connect to each server; null to use the settings of the seeds
    */
   public ClusterTopology(
-      RedisClusterClient cluster, @Nullable RedisURI settings, InvalidationListener listener) {
+      RedisClusterClient cluster,
+      @Nullable RedisURI settings,
+      InvalidationListener listener,
+      Supplier<GrantRules> rules) {
     this.nodes = new ClusterNodes(cluster, settings);
     this.seedWarning = new ConnectWarning(nodes::describe);
     this.listener = listener;
+    this.rules = rules;
     this.monitor = new ClusterMonitor(this::views, this::node, listener::onAllInvalidated, changes);
   }
 
@@ -75,6 +83,7 @@ public final class ClusterTopology implements Topology {
   private RedisNode node(Address address) {
     return new RedisNode(
         new NodeConnections(address),
+        rules,
         listener,
         key -> isOwner(address, key),
         changes,
@@ -146,8 +155,8 @@ public final class ClusterTopology implements Topology {
   }
 
   @Override
-  public Mono<Void> warmUp(boolean replicated) {
-    return owners().flatMap(node -> node.warmUp(replicated)).then();
+  public Mono<Void> warmUp() {
+    return owners().flatMap(RedisNode::warmUp).then();
   }
 
   /** Returns the nodes that have slots, after a refresh if none is known. */
@@ -187,6 +196,18 @@ public final class ClusterTopology implements Topology {
                   monitor.refresh();
                 }
               });
+    }
+
+    /** An ACL user whose seeds have other credentials may not be able to see the nodes. */
+    @Override
+    public CompletionStage<Boolean> impliesReplicas(PipelinedConnection primary) {
+      return OwnView.of(primary)
+          .handle((view, e) -> view == null ? monitor.hasReplicas() : !view.replicas().isEmpty());
+    }
+
+    @Override
+    public CompletionStage<Verdict> verdictOn(PipelinedConnection primary) {
+      return OwnView.of(primary).thenApply(OwnView::verdict);
     }
 
     @Override

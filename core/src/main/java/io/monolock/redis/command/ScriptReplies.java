@@ -3,6 +3,7 @@ package io.monolock.redis.command;
 
 import io.monolock.store.Grant;
 import io.monolock.store.Incarnation;
+import io.monolock.store.StoreFailure;
 import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.List;
@@ -73,6 +74,18 @@ public final class ScriptReplies {
       return code > 0;
     }
 
+    /** Throws the reason why the grant does not count, if this is a grant and there is one. */
+    public Reply unless(@Nullable StoreFailure unconfirmed) {
+      if (unconfirmed != null && isGranted()) {
+        throw isFresh() ? unconfirmed.afterFreshGrant() : unconfirmed;
+      }
+      return this;
+    }
+
+    private boolean isFresh() {
+      return code % 2 == 0;
+    }
+
     /** Whether the current holder of a transfer did not hold all keys. */
     boolean isNotHeld() {
       return code == 0;
@@ -87,7 +100,7 @@ public final class ScriptReplies {
       if (isGranted()) {
         long number = code / 2;
         return new Grant.Granted(
-            code % 2 == 0,
+            isFresh(),
             fenced ? OptionalLong.of(number) : OptionalLong.empty(),
             incarnation,
             !fenced && number > 1);
@@ -105,6 +118,12 @@ public final class ScriptReplies {
     public String toString() {
       return "Reply[" + code + "]";
     }
+  }
+
+  /** Returns whether the reply to one acquisition or transfer is a grant, without decoding it. */
+  static boolean isGrant(Object reply) {
+    Object code = reply instanceof List<?> list && !list.isEmpty() ? list.get(0) : reply;
+    return code instanceof Long number && number > 0;
   }
 
   /** Returns the time that a caller has waited, in microseconds. */

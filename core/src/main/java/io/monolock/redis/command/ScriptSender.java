@@ -12,13 +12,13 @@ import io.monolock.redis.support.ScriptRequest;
 import io.monolock.redis.support.ScriptRequest.ReplyType;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
 import io.monolock.store.Transfer;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -30,9 +30,8 @@ public final class ScriptSender {
 
   private static final LuaScript WATCH = LuaScript.load("watch");
 
-  // The values of the argument "style" of every acquisition script.
+  /** The value of the argument "style" of an acquisition script on a tracked connection. */
   private static final String TRACKED = "1";
-  private static final String DRY_RUN = "2";
 
   /** The scripts that grant locks in one mode, and the type of their replies. */
   public record GrantScripts(
@@ -75,15 +74,12 @@ public final class ScriptSender {
 
   /** Makes each grant report the incarnation of the server, as a quorum needs it. */
   public void becomeMember() {
+    transport.becomeMember();
     isMember = true;
   }
 
   public boolean isMember() {
     return isMember;
-  }
-
-  public boolean requiresReplicas() {
-    return transport.requiresReplicas();
   }
 
   /** Runs a script that returns 1 on success. */
@@ -104,23 +100,44 @@ public final class ScriptSender {
   /** Runs a script that returns one integer for each of the given number of calls. */
   public Mono<List<Long>> integers(int calls, LuaScript script, String[] names, String... args) {
     return transport.run(
-        new ScriptRequest(script, LIST, names, args),
-        false,
-        reply ->
-            ((List<?>) reply)
-                .subList(0, calls).stream()
-                    .map(Long.class::cast)
-                    .map(Objects::requireNonNull)
-                    .toList());
+        new ScriptRequest(script, LIST, names, args), false, reply -> integers(calls, reply));
   }
 
+  private static List<Long> integers(int calls, Object reply) {
+    return ((List<?>) reply)
+        .subList(0, calls).stream().map(Long.class::cast).map(Objects::requireNonNull).toList();
+  }
+
+  /**
+   * The replies to several acquisitions.
+   *
+   * @param unconfirmed why the grants among them do not count, or null
+   */
+  public record Replies(List<Reply> all, @Nullable StoreFailure unconfirmed) {}
+
   /** Runs a script that makes the given number of acquisitions. */
-  public Mono<List<Reply>> acquireAll(int calls, LuaScript script, String[] names, String... args) {
+  public Mono<Replies> acquireAll(int calls, LuaScript script, String[] names, String... args) {
+    Mono<Replies> batch =
+        transport.runGrant(
+            new ScriptRequest(script, LIST, names, args),
+            false,
+            reply -> reply instanceof List<?> all && all.stream().anyMatch(ScriptReplies::isGrant),
+            (reply, unconfirmed) ->
+                new Replies(integers(calls, reply).stream().map(Reply::of).toList(), unconfirmed));
     return transport.watch(
         names[0],
         false,
-        integers(calls, script, names, args).map(codes -> codes.stream().map(Reply::of).toList()),
-        replies -> replies.stream().anyMatch(Reply::isGranted));
+        batch,
+        replies -> replies.unconfirmed == null && replies.all.stream().anyMatch(Reply::isGranted));
+  }
+
+  /** Runs a script that returns 1, on the connection of transfers so that it stays behind them. */
+  public Mono<Boolean> isDoneAfterTransfer(LuaScript script, String[] names, String... args) {
+    return transport.runGrant(
+        new ScriptRequest(script, INTEGER, names, args),
+        false,
+        reply -> false,
+        (reply, unconfirmed) -> isOne(reply));
   }
 
   /** Tracks tickets. */
@@ -146,37 +163,27 @@ public final class ScriptSender {
   }
 
   /**
-   * Sends an acquisition. A grant that waits for replicas is not tracked, so in that case a waiter
-   * first makes a tracked dry run.
+   * Sends an acquisition.
    *
    * @param waiter null unless the attempt is to be tracked
    */
   public Mono<Reply> acquire(
       @Nullable Listener waiter, GrantScripts scripts, String[] names, ScriptArgs args) {
-    boolean tracked = waiter != null && !transport.requiresReplicas();
+    boolean tracked = waiter != null;
     String[] values = args.with("style", tracked ? TRACKED : null).toArray();
     ScriptRequest request =
         isMember
             ? new ScriptRequest(scripts.acquireAsMember, LIST, withMarker(names), values)
             : new ScriptRequest(scripts.acquire, scripts.type, names, values);
-    if (!transport.requiresReplicas()) {
-      Function<Object, Reply> decoder =
-          waiter == null ? Reply::decode : reply -> report(Reply.decode(reply), waiter, true);
-      return transport.watch(
-          names[0], tracked, transport.run(request, tracked, decoder), Reply::isGranted);
-    }
-    Mono<Reply> acquisition =
-        replicated(request, waiter != null).map(reply -> report(reply, waiter, false));
-    if (waiter == null) {
-      return acquisition;
-    }
-    String[] dryRun = args.with("style", DRY_RUN).toArray();
-    Mono<Reply> check =
-        transport.run(
-            new ScriptRequest(scripts.acquire, scripts.type, names, dryRun), true, Reply::decode);
-    return transport
-        .watch(names[0], true, check, reply -> false)
-        .flatMap(reply -> reply.isGranted() ? acquisition : Mono.just(report(reply, waiter, true)));
+    return transport.watch(names[0], tracked, grant(request, tracked, waiter), Reply::isGranted);
+  }
+
+  private Mono<Reply> grant(ScriptRequest request, boolean tracked, @Nullable Listener waiter) {
+    return transport.runGrant(
+        request,
+        tracked,
+        ScriptReplies::isGrant,
+        (reply, unconfirmed) -> report(Reply.decode(reply).unless(unconfirmed), waiter, tracked));
   }
 
   /** Sends an acquisition that waits for a signal; see {@link ScriptTransport#runParked}. */
@@ -185,7 +192,10 @@ public final class ScriptSender {
     // The waiter's other attempts were tracked, and this style cleans up after them.
     String[] values = args.with("style", TRACKED).toArray();
     return transport.runParked(
-        lists, timeout, new ScriptRequest(scripts.acquire, scripts.type, names, values));
+        lists,
+        timeout,
+        new ScriptRequest(scripts.acquire, scripts.type, names, values),
+        ScriptReplies::isGrant);
   }
 
   private static Reply report(Reply reply, @Nullable Listener waiter, boolean wasTracked) {
@@ -209,17 +219,14 @@ public final class ScriptSender {
       boolean fenced,
       Supplier<Mono<Grant>> acquisition,
       ScriptArgs args) {
-    return replicated(
-            new ScriptRequest(scripts.transfer, scripts.type, names, args.toArray()), true)
+    ScriptRequest request =
+        new ScriptRequest(scripts.transfer, scripts.type, names, args.toArray());
+    return transport
+        .watch(names[0], true, grant(request, false, null), Reply::isGranted)
         .flatMap(
             reply ->
                 reply.isNotHeld()
                     ? acquisition.get().map(grant -> new Transfer(false, grant))
                     : Mono.just(new Transfer(true, report(reply, waiter, false).grant(fenced))));
-  }
-
-  private Mono<Reply> replicated(ScriptRequest request, boolean isForWaiter) {
-    Mono<Reply> reply = transport.runReplicated(request, Reply::decode, Reply::isGranted);
-    return transport.watch(request.keys()[0], isForWaiter, reply, Reply::isGranted);
   }
 }

@@ -3,8 +3,10 @@ package io.monolock.redis.command;
 
 import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
+import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -28,19 +30,27 @@ public interface ScriptTransport {
   <T> Mono<T> run(ScriptRequest request, boolean tracked, Function<Object, T> decoder);
 
   /**
-   * Runs a script without tracking. If its result is a grant, it is emitted once the required
-   * replicas have it.
+   * Runs a script that may grant locks. It fails unsent if no grant would count now, and a reply
+   * with a grant is decoded only once it is known whether Redis will keep that.
+   *
+   * @param isGrant whether a reply contains a grant; must not throw
+   * @param decoder also receives the reason why the grant does not count, or null; may throw it
    */
-  <T> Mono<T> runReplicated(
-      ScriptRequest request, Function<Object, T> decoder, Predicate<T> isGrant);
+  <T> Mono<T> runGrant(
+      ScriptRequest request,
+      boolean tracked,
+      Predicate<Object> isGrant,
+      BiFunction<Object, @Nullable StoreFailure, T> decoder);
 
   /**
-   * Runs a script behind a blocking pop from the first of the lists that has an element, on a
-   * connection of its own. The script also runs if the pop times out or is rejected.
+   * Runs a script like {@link #runGrant}, behind a blocking pop from the first of the lists that
+   * has an element, on a connection of its own. The script also runs if the pop times out or is
+   * rejected.
    *
    * @return empty if nothing was sent, because no such connection is free
    */
-  Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest request);
+  Mono<ParkedReply> runParked(
+      String[] lists, Duration timeout, ScriptRequest request, Predicate<Object> isGrant);
 
   /**
    * Records the outcome of an acquisition for the store's warnings.
@@ -52,8 +62,8 @@ public interface ScriptTransport {
     return acquisition;
   }
 
-  /** Returns whether grants must be made with {@link #runReplicated}. */
-  boolean requiresReplicas();
+  /** Leaves the loss of grants in a failover or restart to a quorum. */
+  default void becomeMember() {}
 
   /** Returns whether the key's server can track now. If not, starts to prepare that. */
   boolean openTracked(String key);

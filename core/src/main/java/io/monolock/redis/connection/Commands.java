@@ -36,7 +36,7 @@ public final class Commands {
     return exchange(reconnecting, connection -> connection.send(command));
   }
 
-  private static <A> Mono<A> exchange(
+  static <A> Mono<A> exchange(
       ReconnectingConnection reconnecting,
       Function<PipelinedConnection, CompletableFuture<A>> command) {
     Mono<A> resend =

@@ -2,7 +2,9 @@
 package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.redis.durability.Observation.Verdict;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
@@ -29,6 +31,16 @@ public interface ConnectionFactory {
   /** See {@link Route#afterCallFailure}. */
   default @Nullable Route afterCallFailure(PipelinedConnection used, Throwable failure) {
     return null;
+  }
+
+  /** Returns whether the topology shows that the primary has replicas, without counting them. */
+  default CompletionStage<Boolean> impliesReplicas(PipelinedConnection primary) {
+    return CompletableFuture.completedFuture(false);
+  }
+
+  /** Asks the Sentinels or the cluster about a primary whose replicas are silent. */
+  default CompletionStage<Verdict> verdictOn(PipelinedConnection primary) {
+    return CompletableFuture.completedFuture(Verdict.UNCHALLENGED);
   }
 
   /** Returns what messages call the server, with its configured addresses if they are known. */

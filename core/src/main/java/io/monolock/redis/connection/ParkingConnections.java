@@ -2,7 +2,6 @@
 package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisException;
-import io.monolock.redis.connection.ReconnectingConnection.Initializer;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.ParkedReply;
 import io.monolock.redis.support.ScriptRequest;
@@ -10,10 +9,10 @@ import io.monolock.redis.support.SharedTimer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -38,8 +37,8 @@ public final class ParkingConnections {
   private final List<Slot> slots;
   private volatile long pausedUntil = System.nanoTime();
 
-  ParkingConnections(Function<Initializer, ReconnectingConnection> factory) {
-    this.slots = Stream.generate(() -> new Slot(factory)).limit(SIZE).toList();
+  ParkingConnections(Supplier<ReconnectingConnection> factory) {
+    this.slots = Stream.generate(() -> new Slot(factory.get())).limit(SIZE).toList();
   }
 
   Stream<ReconnectingConnection> all() {
@@ -51,7 +50,11 @@ public final class ParkingConnections {
    * to once, and is empty if no connection is free.
    */
   public Mono<ParkedReply> run(
-      String[] lists, Duration timeout, Resends resends, ScriptRequest request) {
+      String[] lists,
+      Duration timeout,
+      Resends resends,
+      ScriptRequest request,
+      Predicate<Object> isGrant) {
     for (Slot slot : slots) {
       PipelinedConnection connection = slot.reconnecting.usable();
       if (connection != null && connection.isIdle() && slot.reserve()) {
@@ -63,7 +66,9 @@ public final class ParkingConnections {
                     route,
                     resends,
                     request,
-                    (reply, any) -> new ParkedReply(reply, !route.wasRejected)),
+                    isGrant,
+                    (reply, unconfirmed) ->
+                        new ParkedReply(reply, unconfirmed, !route.wasRejected)),
             Slot::free);
       }
     }
@@ -81,13 +86,13 @@ public final class ParkingConnections {
   }
 
   /** A connection, which is reserved while it is being opened, used or closed. */
-  private final class Slot implements Initializer {
+  private final class Slot {
 
     private final ReconnectingConnection reconnecting;
     private final AtomicBoolean reserved = new AtomicBoolean();
 
-    Slot(Function<Initializer, ReconnectingConnection> factory) {
-      this.reconnecting = factory.apply(this);
+    Slot(ReconnectingConnection reconnecting) {
+      this.reconnecting = reconnecting;
     }
 
     boolean reserve() {
@@ -110,11 +115,6 @@ public final class ParkingConnections {
                 }
                 free();
               });
-    }
-
-    @Override
-    public CompletionStage<?> prepare(PipelinedConnection connection) {
-      return CompletableFuture.completedFuture(connection);
     }
   }
 

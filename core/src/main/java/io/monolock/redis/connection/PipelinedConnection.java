@@ -68,7 +68,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   public final StatefulRedisConnection<String, String> lettuce;
   final RedisReactiveCommands<String, String> commands;
-  public final ReplicaAcks replicaAcks;
+  final HeldCalls heldCalls;
 
   private final Link link;
   private final List<ConnectionEvents> observers = new CopyOnWriteArrayList<>();
@@ -85,11 +85,14 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   private volatile long readyAt = aliveAt;
   private volatile boolean isClosedByStore;
 
+  /** Null unless the connection carries lock calls. */
+  private volatile @Nullable Confirmations confirmations;
+
   public PipelinedConnection(StatefulRedisConnection<String, String> lettuce, Link link) {
     this.link = link;
     this.lettuce = lettuce;
     this.commands = new RedisReactiveCommandsImpl<>(lettuce, ExactUtf8Codec.INSTANCE);
-    this.replicaAcks = new ReplicaAcks(this);
+    this.heldCalls = new HeldCalls(this);
     this.coalesces = !lettuce.getResources().tracing().isEnabled();
     lettuce.addListener(this);
     CompletionStage<Void> unused = link.moving.thenRun(this::retireAsLost);
@@ -101,6 +104,14 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   public void observe(ConnectionEvents observer) {
     observers.add(observer);
+  }
+
+  void confirmGrantsWith(Confirmations confirmations) {
+    this.confirmations = confirmations;
+  }
+
+  @Nullable Confirmations confirmations() {
+    return confirmations;
   }
 
   /** Makes the connection ready for calls. Until then, Lettuce sends each command at once. */
@@ -267,11 +278,8 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   public void onCallCompleted() {
     boolean isIdle = inFlight.decrementAndGet() == 0;
     aliveAt = System.nanoTime();
-    if (isIdle) {
-      replicaAcks.scheduleWaitIfIdle();
-      if (ended.isDone()) {
-        close();
-      }
+    if (isIdle && ended.isDone()) {
+      close();
     }
   }
 
@@ -280,7 +288,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     aliveAt = System.nanoTime() + duration.toNanos();
   }
 
-  private void flush() {
+  void flush() {
     if (!flushing.get() && flushing.compareAndSet(false, true)) {
       runOnEventLoop(flushAll);
     }
@@ -298,6 +306,10 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   private void flushAll() {
     flushing.set(false);
+    Confirmations checks = confirmations;
+    if (checks != null) {
+      checks.beforeFlush();
+    }
     lettuce.flushCommands();
   }
 
@@ -313,7 +325,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
 
   /** Whether calls are in flight and no reply has arrived since the given time. */
   public boolean isSilent(long since) {
-    return inFlight.get() > 0 && aliveAt - since <= 0;
+    return inFlight.get() > 0 && aliveAt - since <= 0 && !heldCalls.wasBlockedAfter(since);
   }
 
   @Override

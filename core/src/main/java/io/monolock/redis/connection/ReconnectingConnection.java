@@ -56,6 +56,9 @@ public final class ReconnectingConnection implements Route {
     /** Prepares a connection that has just been opened; if it fails, the connection is closed. */
     CompletionStage<?> prepare(PipelinedConnection connection);
 
+    /** Reports that an attempt to open a connection has failed. */
+    default void onConnectFailed() {}
+
     /** Reports that calls now use the prepared connection. */
     default void onReady() {}
 
@@ -96,11 +99,15 @@ public final class ReconnectingConnection implements Route {
 
   @Override
   public @Nullable PipelinedConnection usable() {
+    PipelinedConnection connection = ready();
+    return connection != null && !connection.heldCalls.isHolding() ? connection : null;
+  }
+
+  /** Returns the connection if it is open, even while it holds calls back. */
+  @Nullable PipelinedConnection ready() {
     OrderedFuture<PipelinedConnection> future = current;
     PipelinedConnection connection = future == null ? null : future.deliveredValue();
-    return connection != null && connection.isOpen() && !connection.replicaAcks.isHoldingCalls()
-        ? connection
-        : null;
+    return connection != null && connection.isOpen() ? connection : null;
   }
 
   @Override
@@ -122,7 +129,7 @@ public final class ReconnectingConnection implements Route {
               if (connection == null) {
                 call.onResult(null, e);
               } else {
-                connection.replicaAcks.whenCallsAllowed(since, call);
+                connection.heldCalls.whenAllowed(since, call);
               }
             });
   }
@@ -174,7 +181,7 @@ public final class ReconnectingConnection implements Route {
     }
     PipelinedConnection connection = future.value();
     if (connection != null) {
-      connection.replicaAcks.expire(cutoff);
+      connection.heldCalls.expire(cutoff);
       if (connection.isSilent(cutoff)) {
         connection.closeAsDead();
       }
@@ -289,6 +296,7 @@ public final class ReconnectingConnection implements Route {
         return false;
       }
     }
+    initializer.onConnectFailed();
     StoreFailure failure = ErrorMapping.ofConnecting(e);
     if (failure.reason() == StoreProblem.Reason.PERMISSION && !future.isDone()) {
       rejection = failure;

@@ -2,6 +2,9 @@
 package io.monolock.redis.connection;
 
 import io.monolock.redis.connection.ReconnectingConnection.Initializer;
+import io.monolock.redis.durability.GrantRules;
+import io.monolock.redis.durability.Observation;
+import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.InvalidationListener;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
@@ -13,6 +16,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
@@ -28,12 +32,15 @@ public final class RedisNode implements Topology {
   /** The pause between attempts to open the tracked connection while the server is unreachable. */
   private static final Duration PAUSE = Duration.ofMillis(500);
 
+  private static final Duration WARNINGS_TIMEOUT = Duration.ofSeconds(3);
+
   private final ConnectionFactory factory;
   private final Predicate<String> hasKey;
   private final InvalidationListener listener;
   private final PrimaryChanges changes;
   private final String name;
   private final ClientTracking tracking;
+  private final PrimaryWatch watch;
   private final ReconnectingConnection main;
   private final ReconnectingConnection tracked;
   private final ReconnectingConnection asking;
@@ -53,6 +60,7 @@ public final class RedisNode implements Topology {
    */
   public RedisNode(
       ConnectionFactory factory,
+      Supplier<GrantRules> rules,
       InvalidationListener listener,
       Predicate<String> hasKey,
       PrimaryChanges changes,
@@ -63,34 +71,61 @@ public final class RedisNode implements Topology {
     this.factory = factory;
     this.tracking = new ClientTracking(listener, this::reopenTrackedConnection);
     this.listener = listener;
+    this.watch = new PrimaryWatch(factory, rules, this::readyMain, this::onReplicas);
     // Only a connection without which calls fail is worth a warning.
     ConnectWarning warning = new ConnectWarning(factory::describe);
     // Separate, because a migration may end without the success that ends an outage.
     ConnectWarning askWarning = new ConnectWarning(factory::describe);
-    this.main = newConnection(CompletableFuture::completedFuture, warning);
-    this.tracked = newConnection(tracking, null);
+    Initializer plain = CompletableFuture::completedFuture;
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
-    // It is only prepared: the tracking state follows the tracked connection.
-    this.asking = newConnection(opened -> tracking.prepare(opened), askWarning);
-    this.grants = newConnection(ReplicaRequirement::checkPermission, warning);
-    this.askingGrants = newConnection(ReplicaRequirement::checkPermission, askWarning);
+    // They are only prepared: the tracking state follows the tracked connection.
+    Initializer redirected = opened -> tracking.prepare(opened);
+    this.main = newConnection(plain, false, warning);
+    this.tracked = newConnection(tracking, true, null);
+    this.asking = newConnection(redirected, false, askWarning);
+    this.grants = newConnection(plain, true, rules.get().isStrict() ? warning : null);
+    this.askingGrants = newConnection(redirected, true, askWarning);
     // A proxy may close these because of BLPOP, which says nothing about the other connections.
     this.parking =
-        new ParkingConnections(initializer -> new ReconnectingConnection(factory, initializer));
+        new ParkingConnections(
+            () -> new ReconnectingConnection(factory, opened -> readPrimary(opened, true)));
+  }
+
+  private CompletionStage<?> readPrimary(PipelinedConnection opened, boolean isOnlyForAttempts) {
+    opened.confirmGrantsWith(new Confirmations(opened, watch, isOnlyForAttempts));
+    return watch.read(opened).done();
+  }
+
+  private @Nullable PipelinedConnection readyMain() {
+    return main.ready();
+  }
+
+  /** Opens the connection for grants early, while the address still leads to this primary. */
+  private void onReplicas() {
+    if (!isRetired) {
+      OrderedFuture<?> unused = grants.connect();
+    }
   }
 
   private ReconnectingConnection newConnection(
-      Initializer initializer, @Nullable ConnectWarning warning) {
+      Initializer initializer, boolean isOnlyForAttempts, @Nullable ConnectWarning warning) {
     return new ReconnectingConnection(
         factory,
         new Initializer() {
           @Override
           public CompletionStage<?> prepare(PipelinedConnection connection) {
-            return initializer.prepare(connection);
+            return readPrimary(connection, isOnlyForAttempts)
+                .thenCompose(any -> initializer.prepare(connection));
+          }
+
+          @Override
+          public void onConnectFailed() {
+            watch.observe(new Observation.ConnectFailed());
           }
 
           @Override
           public void onReady() {
+            watch.startPollingIfNeeded();
             initializer.onReady();
           }
 
@@ -129,20 +164,27 @@ public final class RedisNode implements Topology {
   public ReconnectingConnection connectionFor(Purpose purpose) {
     return switch (purpose) {
       case ANY -> main;
-      case ATTEMPT -> ensureTracking() ? tracked : main;
-      case GRANT -> grants;
+      case ATTEMPT -> ensureTracking() ? tracked : connectionForGrants();
+      case GRANT -> connectionForGrants();
     };
+  }
+
+  /** The automatic wait is short, so the main connection can stand in until the other is open. */
+  private ReconnectingConnection connectionForGrants() {
+    return watch.rules().isStrict() || (grants.ready() != null && watch.awaitsReplicas())
+        ? grants
+        : main;
   }
 
   /**
    * Returns the connection for calls that another primary redirected here during a slot migration.
    */
   public ReconnectingConnection asking(Purpose purpose) {
-    return purpose == Purpose.GRANT ? askingGrants : asking;
+    return purpose != Purpose.ANY && watch.awaitsReplicas() ? askingGrants : asking;
   }
 
   public boolean ensureTracking() {
-    if (tracked.usable() != null) {
+    if (tracked.ready() != null) {
       return true;
     }
     reopenTrackedConnection();
@@ -155,7 +197,7 @@ public final class RedisNode implements Topology {
    */
   private void reopenTrackedConnection() {
     if (!isRetired
-        && tracked.usable() == null
+        && tracked.ready() == null
         && listener.hasWaiter(hasKey)
         && !isOpeningTracked.getAndSet(true)) {
       tracked
@@ -186,9 +228,26 @@ public final class RedisNode implements Topology {
   }
 
   @Override
-  public Mono<Void> warmUp(boolean replicated) {
-    Mono<PipelinedConnection> first = Commands.whenReady(main);
-    return replicated ? Mono.when(first, Commands.whenReady(grants)) : first.then();
+  public Mono<Void> warmUp() {
+    return Commands.whenReady(main)
+        .filter(ready -> watch.awaitsReplicas())
+        .flatMap(ready -> Commands.whenReady(grants))
+        .then();
+  }
+
+  @Override
+  public Flux<String> warnings() {
+    Mono<?> reading =
+        Commands.exchange(main, open -> watch.read(open).done().thenApply(any -> open));
+    return withTimeout(Commands.whenReady(main))
+        .then(withTimeout(reading))
+        .flatMapIterable(read -> watch.policy().warnings(watch.rules(), System.nanoTime()));
+  }
+
+  private static <T> Mono<T> withTimeout(Mono<T> step) {
+    return step.timeout(
+        SharedTimer.delay(WARNINGS_TIMEOUT),
+        Mono.error(() -> ErrorMapping.timeout(WARNINGS_TIMEOUT)));
   }
 
   @Override
@@ -248,6 +307,7 @@ public final class RedisNode implements Topology {
   @Override
   public Mono<Void> close() {
     isRetired = true;
+    watch.close();
     return Mono.whenDelayError(all().map(ReconnectingConnection::close).toList());
   }
 

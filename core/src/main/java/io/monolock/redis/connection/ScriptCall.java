@@ -14,6 +14,8 @@ import java.util.NoSuchElementException;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicIntegerFieldUpdater;
 import java.util.function.BiFunction;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -33,20 +35,32 @@ public final class ScriptCall<T> extends Mono<T> {
   private final Route route;
   private final Resends resends;
   private final ScriptRequest request;
-  private final BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder;
+  private final @Nullable Predicate<Object> isGrant;
+  private final BiFunction<Object, @Nullable StoreFailure, T> decoder;
+
+  /** Creates a call that grants no lock. */
+  public ScriptCall(
+      Route route, Resends resends, ScriptRequest request, Function<Object, T> decoder) {
+    this(route, resends, request, null, (reply, unconfirmed) -> decoder.apply(reply));
+  }
 
   /**
-   * @param decoder decodes a reply, given the connection on which it arrived; returns null for an
-   *     empty result
+   * Creates a call that may grant a lock, and then ends once its {@link Confirmations} have
+   * decided.
+   *
+   * @param isGrant whether a reply contains a grant
+   * @param decoder decodes a reply, given the reason why its grant does not count, if there is one
    */
   public ScriptCall(
       Route route,
       Resends resends,
       ScriptRequest request,
-      BiFunction<Object, PipelinedConnection, ? extends @Nullable T> decoder) {
+      @Nullable Predicate<Object> isGrant,
+      BiFunction<Object, @Nullable StoreFailure, T> decoder) {
     this.route = route;
     this.resends = resends;
     this.request = request;
+    this.isGrant = isGrant;
     this.decoder = decoder;
   }
 
@@ -162,6 +176,14 @@ public final class ScriptCall<T> extends Mono<T> {
         fail(ErrorMapping.notResent(rejection));
         return;
       }
+      Confirmations confirmations = call.isGrant == null ? null : connection.confirmations();
+      StoreFailure refusal = confirmations == null ? null : confirmations.refusal();
+      if (refusal != null) {
+        // No redirection would show that the keys have moved to another node.
+        Route unused = route.afterCallFailure(connection, refusal);
+        fail(refusal);
+        return;
+      }
       this.connection = connection;
       this.useEval = isUncached || call.resends.takeUncached(connection, script);
       Publisher<Object> command;
@@ -170,6 +192,9 @@ public final class ScriptCall<T> extends Mono<T> {
         command = command(connection.commands, call.request, useEval);
         pending = command;
         connection.sendReactive(command, this);
+        if (confirmations != null) {
+          confirmations.onAttemptSent();
+        }
       } catch (LinkageError e) {
         connection.close();
         fail(ErrorMapping.ofCall(e));
@@ -205,19 +230,28 @@ public final class ScriptCall<T> extends Mono<T> {
         fail(ErrorMapping.ofCall(new RedisException("Connection closed")));
         return;
       }
-      if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
-        T result;
-        try {
-          result = call.decoder.apply(reply, connection);
-        } catch (RuntimeException e) {
-          subscriber.onError(ErrorMapping.ofUnexpectedReply(e));
-          return;
-        }
-        if (result != null) {
-          subscriber.onNext(result);
-        }
-        subscriber.onComplete();
+      Confirmations confirmations = connection.confirmations();
+      if (confirmations != null && call.isGrant != null && call.isGrant.test(reply)) {
+        confirmations.confirm(unconfirmed -> emit(reply, unconfirmed));
+      } else {
+        emit(reply, null);
       }
+    }
+
+    private void emit(Object reply, @Nullable StoreFailure unconfirmed) {
+      if (STATE.getAndSet(this, DONE) != IN_FLIGHT) {
+        return;
+      }
+      T result;
+      try {
+        result =
+            call.decoder.apply(reply, unconfirmed == null ? null : route.describe(unconfirmed));
+      } catch (RuntimeException e) {
+        subscriber.onError(e instanceof StoreFailure ? e : ErrorMapping.ofUnexpectedReply(e));
+        return;
+      }
+      subscriber.onNext(result);
+      subscriber.onComplete();
     }
 
     @Override

@@ -16,7 +16,7 @@ public interface Topology {
     ANY,
     /** A waiter's attempt, which uses the tracked connection if it is open. */
     ATTEMPT,
-    /** A call whose grant waits for replicas. */
+    /** Any other call that may grant a lock. It has its own connection if it waits for replicas. */
     GRANT
   }
 
@@ -38,12 +38,8 @@ public interface Topology {
   /** Returns the connections for parked attempts to a key's server, or null if it is unknown. */
   @Nullable ParkingConnections parking(String key);
 
-  /**
-   * Opens the connections that calls need first.
-   *
-   * @param replicated whether grants wait for replicas
-   */
-  Mono<Void> warmUp(boolean replicated);
+  /** Opens the connections that calls need first. */
+  Mono<Void> warmUp();
 
   /** The main connection to each primary, for commands without a key; see {@link Commands#send}. */
   Flux<ReconnectingConnection> primaries();
@@ -54,9 +50,7 @@ public interface Topology {
   /**
    * Describes the unsafe settings that the primaries reveal, and then fails if one is unreachable.
    */
-  default Flux<String> warnings() {
-    return primaries().flatMap(EvictionCheck::warning);
-  }
+  Flux<String> warnings();
 
   /** Pings all primaries, and fails if one does not reply. */
   Mono<StoreHealth> health();

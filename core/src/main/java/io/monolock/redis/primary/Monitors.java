@@ -8,28 +8,40 @@ import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.MonitorClient;
 import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.primary.policy.Endpoint;
 import io.monolock.redis.primary.policy.Observation;
+import io.monolock.redis.support.Address;
+import io.monolock.redis.support.SharedTimer;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 
 /**
  * The running monitors of a store: one for each Sentinel, each host name, and each endpoint that
  * the policy asks for. Confined to the thread of {@code SharedTimer}.
  */
 final class Monitors {
+  /** A silent Sentinel must not make the verdicts of the others outdated. */
+  private static final Duration VERDICT_TIMEOUT = Duration.ofMillis(500);
+
   private final Servers servers;
   private final MonitorClient client;
   private final ServerIdentity identities;
   private final Consumer<Observation> observer;
   private final List<Polling> permanent = new ArrayList<>();
+  private final List<SentinelMonitor> sentinels = new ArrayList<>();
   private final Map<Endpoint, Polling> byEndpoint = new HashMap<>();
 
   /** Starts to monitor the Sentinels and host names. */
@@ -44,17 +56,31 @@ final class Monitors {
     this.identities = identities;
     this.observer = observer;
     for (RedisURI uri : servers.sentinels()) {
-      int index = permanent.size();
-      permanent.add(
-          new Polling(
-              onEvent -> new SentinelMonitor(client, uri, index, servers.masterName(), onEvent),
-              observer));
+      permanent.add(new Polling(onEvent -> addSentinel(uri, onEvent), observer));
     }
     for (RedisURI uri : servers.named()) {
       permanent.add(
           new Polling(any -> new DnsMonitor(application.getResources(), connector, uri), observer));
     }
     permanent.forEach(Polling::request);
+  }
+
+  private SentinelMonitor addSentinel(RedisURI uri, Runnable onEvent) {
+    SentinelMonitor sentinel =
+        new SentinelMonitor(client, uri, sentinels.size(), servers.masterName(), onEvent);
+    sentinels.add(sentinel);
+    return sentinel;
+  }
+
+  /** Returns the best verdict on a primary that a majority of the listed Sentinels supports. */
+  CompletableFuture<Verdict> verdictOn(Address primary) {
+    Mono<Verdict> late = SharedTimer.delay(VERDICT_TIMEOUT).thenReturn(Verdict.DOUBTED);
+    return Flux.fromIterable(sentinels)
+        .flatMap(sentinel -> sentinel.verdictOn(primary).or(late))
+        .sort(Comparator.reverseOrder())
+        .elementAt(sentinels.size() / 2)
+        .toFuture()
+        .thenApply(Objects::requireNonNull);
   }
 
   /** Monitors exactly these endpoints from now on. */

@@ -6,6 +6,7 @@ import io.lettuce.core.RedisException;
 import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.primary.policy.Decision;
 import io.monolock.redis.primary.policy.Endpoint;
 import io.monolock.redis.primary.policy.Observation;
@@ -136,6 +137,13 @@ final class PrimarySession implements PrimaryTracker.Listener {
   /** Shared resources outlive the client, and the next session connects with them. */
   private boolean hasResources() {
     return !client.getResources().eventExecutorGroup().isShuttingDown();
+  }
+
+  /** Asks the Sentinels about the chosen primary. */
+  CompletableFuture<Verdict> verdict() {
+    return !isStopped() && tracker.policy().decision() instanceof Decision.Use use
+        ? monitors.verdictOn(use.endpoint().name())
+        : CompletableFuture.completedFuture(Verdict.DOUBTED);
   }
 
   boolean isStopped() {

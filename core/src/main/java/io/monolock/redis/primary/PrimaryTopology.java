@@ -15,6 +15,8 @@ import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.Topology;
+import io.monolock.redis.durability.GrantRules;
+import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.InvalidationListener;
@@ -23,6 +25,7 @@ import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -46,7 +49,8 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
       Connector connector,
       Servers servers,
       String keyPrefix,
-      InvalidationListener listener) {
+      InvalidationListener listener,
+      Supplier<GrantRules> rules) {
     this.servers = servers;
     this.settings =
         new PrimarySession.Settings(
@@ -57,11 +61,12 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
             primary -> changes.publish(primary.toString()),
             () -> hasSeenReplica = true,
             new ClusterWarning(servers, keyPrefix));
-    this.node = new RedisNode(this, listener, key -> true, changes, NAME);
+    this.node = new RedisNode(this, rules, listener, key -> true, changes, NAME);
   }
 
   /** Returns the topology for a client whose URI is unknown, which cannot follow a failover. */
-  public static Topology ofUnknownUri(RedisClient client, InvalidationListener listener) {
+  public static Topology ofUnknownUri(
+      RedisClient client, InvalidationListener listener, Supplier<GrantRules> rules) {
     Connector connector = new Connector();
     return new RedisNode(
         attempt ->
@@ -74,6 +79,7 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
                         CompletableFuture.completedFuture(client.connect(ExactUtf8Codec.INSTANCE)),
                     attempt)
                 .thenCompose(connection -> Handshake.run(connection).thenApply(id -> connection)),
+        rules,
         listener,
         key -> true,
         new PrimaryChanges(),
@@ -109,6 +115,24 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   }
 
   @Override
+  public CompletionStage<Boolean> impliesReplicas(PipelinedConnection primary) {
+    return CompletableFuture.completedFuture(
+        servers.hasSentinels() || servers.uris().size() > 1 || hasSeenReplica);
+  }
+
+  @Override
+  public CompletionStage<Verdict> verdictOn(PipelinedConnection primary) {
+    return servers.hasSentinels()
+        ? CompletableFuture.completedFuture(null)
+            .thenComposeAsync(any -> askSentinels(), SharedTimer::execute)
+        : ConnectionFactory.super.verdictOn(primary);
+  }
+
+  private CompletableFuture<Verdict> askSentinels() {
+    return session == null ? CompletableFuture.completedFuture(Verdict.DOUBTED) : session.verdict();
+  }
+
+  @Override
   public String describe() {
     return servers.describe();
   }
@@ -134,8 +158,13 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   }
 
   @Override
-  public Mono<Void> warmUp(boolean replicated) {
-    return node.warmUp(replicated);
+  public Mono<Void> warmUp() {
+    return node.warmUp();
+  }
+
+  @Override
+  public Flux<String> warnings() {
+    return node.warnings();
   }
 
   @Override

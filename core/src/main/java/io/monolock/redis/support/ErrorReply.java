@@ -79,8 +79,7 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
               "^WEIGHT\\b"),
           permanentError(
               PERMISSION,
-              "Redis does not offer WAIT, as on some managed services; remove"
-                  + " RedisLockStore.Builder.replicas or monolock.replicas.count",
+              "Redis does not offer WAIT, as on some managed services",
               "(?i)^ERR unknown command ['`]wait['`]"),
           permanentError(
               PERMISSION,

@@ -190,8 +190,7 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
                       () -> acquire(next),
                       args(next).with("from", from))
                   .doOnNext(transfer -> onAnswer(next, transfer.grant()));
-          // If another waiter is first, the transfer is only a release.
-          return queues.parked.signalAfter(call, next.keys, maxHolders(), 1);
+          return queues.parked.signalAfterTransfer(call, next.keys, maxHolders());
         });
   }
 

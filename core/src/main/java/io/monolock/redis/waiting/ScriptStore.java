@@ -254,10 +254,6 @@ public final class ScriptStore implements LockStore {
 
   @Override
   public void becomeMember() {
-    if (scripts.requiresReplicas()) {
-      throw new IllegalArgumentException(
-          "A quorum member must be built without replicas(...); the quorum provides the redundancy");
-    }
     scripts.becomeMember();
   }
 

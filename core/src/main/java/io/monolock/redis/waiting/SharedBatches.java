@@ -17,6 +17,7 @@ import io.monolock.redis.waiting.QueuedLocks.Request;
 import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
 import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.List;
@@ -24,6 +25,7 @@ import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -77,7 +79,6 @@ final class SharedBatches {
         request.keys().size() == 1
             && !request.fenced()
             && (turn == null || !turn.hasPlace())
-            && !scripts.requiresReplicas()
             && !scripts.isMember();
     Executor flusher = isSimple ? scripts.beforeNextWrite(request.keys()) : null;
     return flusher == null
@@ -103,12 +104,16 @@ final class SharedBatches {
         .map(
             replies ->
                 IntStream.range(0, batch.size())
-                    .mapToObj(i -> outcome(batch.get(i), replies.get(i)))
+                    .mapToObj(
+                        i -> outcome(batch.get(i), replies.all().get(i), replies.unconfirmed()))
                     .toList());
   }
 
-  private static Mono<Grant> outcome(Reader reader, Reply reply) {
-    return reply.isGranted() ? Mono.just(reply.grant(false)) : Mono.defer(reader.alone);
+  private static Mono<Grant> outcome(
+      Reader reader, Reply reply, @Nullable StoreFailure unconfirmed) {
+    return reply.isGranted()
+        ? Mono.fromSupplier(() -> reply.unless(unconfirmed).grant(false))
+        : Mono.defer(reader.alone);
   }
 
   Mono<Boolean> extend(LockKeys keys, String token, int weight, Duration ttl) {

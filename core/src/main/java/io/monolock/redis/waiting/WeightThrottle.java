@@ -101,7 +101,7 @@ final class WeightThrottle {
   private static boolean isOutage(StoreFailure failure) {
     return switch (failure.reason()) {
       case UNAVAILABLE, TIMEOUT, UNKNOWN_OUTCOME -> true;
-      case SERVER_STATE, PERMISSION, MISUSE, NOT_REPLICATED -> false;
+      case SERVER_STATE, PERMISSION, MISUSE, NOT_REPLICATED, NOT_DURABLE -> false;
     };
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
 import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.RedisNode;
+import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.support.Address;
 import io.monolock.redis.waiting.WakeUps;
 import java.time.Duration;
@@ -57,6 +58,7 @@ class ClusterViewsTest {
             address ->
                 new RedisNode(
                     attempt -> new CompletableFuture<>(),
+                    () -> GrantRules.DEFAULT,
                     new WakeUps(),
                     key -> true,
                     new PrimaryChanges(),

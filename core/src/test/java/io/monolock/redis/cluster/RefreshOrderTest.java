@@ -8,6 +8,7 @@ import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
 import io.monolock.redis.connection.PrimaryChanges;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Topology.Purpose;
+import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.redis.waiting.WakeUps;
 import java.time.Duration;
@@ -39,6 +40,7 @@ class RefreshOrderTest {
           address ->
               new RedisNode(
                   attempt -> new CompletableFuture<>(),
+                  () -> GrantRules.DEFAULT,
                   new WakeUps(),
                   key -> true,
                   new PrimaryChanges(),

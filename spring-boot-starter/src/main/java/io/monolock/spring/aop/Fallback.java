@@ -59,11 +59,16 @@ final class Fallback {
     return signature.suspends();
   }
 
-  /** With an exceeded limit, the fallback would run unlocked just when contention peaks. */
+  /**
+   * With an exceeded limit, the fallback would run unlocked just when contention peaks. While
+   * grants are withheld, it would run beside the holders that this protects.
+   */
   boolean handles(Throwable error) {
     return handled.isInstance(error)
         && (!(error instanceof LockStoreException failure)
-            || (failure.isTransient() && !failure.isLimitExceeded()));
+            || (failure.isTransient()
+                && !failure.isLimitExceeded()
+                && !failure.reason().withholdsGrants()));
   }
 
   /** Returns the result in the form that the rest of the call would have returned. */

@@ -39,6 +39,7 @@ public final class PropertyNames {
           "monolock.key-prefix",
           "monolock.hash-tag-auxiliary-keys",
           "monolock.park-attempts",
+          "monolock.allow-eviction",
           "monolock.replicas.count",
           "monolock.replicas.timeout",
           "monolock.store",

@@ -115,12 +115,14 @@ final class LockRedisClient {
     boolean hashTags =
         BooleanProperties.get(environment, "monolock.hash-tag-auxiliary-keys", false);
     boolean parks = BooleanProperties.get(environment, "monolock.park-attempts", true);
+    boolean evicts = BooleanProperties.get(environment, "monolock.allow-eviction", false);
     LOG.info("Locks are stored in {}, key prefix '{}'", access, LockKeys.escaped(keyPrefix));
     try {
       return builder
           .keyPrefix(keyPrefix)
           .hashTagAuxiliaryKeys(hashTags)
           .parkAttempts(parks)
+          .allowEviction(evicts)
           .build();
     } catch (IllegalArgumentException e) {
       throw new InvalidConfigurationPropertyValueException(

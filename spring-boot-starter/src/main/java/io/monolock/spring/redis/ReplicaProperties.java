@@ -3,6 +3,7 @@ package io.monolock.spring.redis;
 
 import io.monolock.redis.RedisLockStore;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
@@ -15,30 +16,32 @@ import org.springframework.core.env.Environment;
 /**
  * Acknowledgement of locks by Redis replicas.
  *
- * @param count Number of replicas that must have a lock before it is granted. Zero waits for none.
+ * @param count Fixed number of replicas that must have a lock before it is granted. Zero waits for
+ *     none. By default, a lock waits for the replicas that the primary has.
  * @param timeout Maximum wait for the replicas. Keep it below half of monolock.command-timeout.
  */
 @ConfigurationProperties("monolock.replicas")
-record ReplicaProperties(@DefaultValue("0") int count, @DefaultValue("500ms") Duration timeout) {
+record ReplicaProperties(@Nullable Integer count, @DefaultValue("500ms") Duration timeout) {
 
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaProperties.class);
 
   void applyTo(RedisLockStore.Builder builder, Environment environment) {
-    if (count < 0) {
+    if (count != null && count < 0) {
       throw new InvalidConfigurationPropertyValueException(
           "monolock.replicas.count", count, "it must be zero or more");
     }
-    if (count > 0) {
-      try {
+    try {
+      if (count == null) {
+        builder.replicaTimeout(timeout);
+      } else {
         builder.replicas(count, timeout);
-      } catch (IllegalArgumentException e) {
-        throw new InvalidConfigurationPropertyValueException(
-            "monolock.replicas.timeout", timeout, e.getMessage());
       }
+    } catch (IllegalArgumentException e) {
+      throw new InvalidConfigurationPropertyValueException(
+          "monolock.replicas.timeout", timeout, e.getMessage());
+    }
+    if (count == null ? isSet("timeout", environment) : count > 0) {
       warnUnlessTimeoutFits(environment);
-    } else if (isSet("timeout", environment) && !isSet("count", environment)) {
-      LOG.warn(
-          "monolock.replicas.timeout has no effect. Set monolock.replicas.count to make locks wait for replicas.");
     }
   }
 
@@ -53,9 +56,12 @@ record ReplicaProperties(@DefaultValue("0") int count, @DefaultValue("500ms") Du
     Duration commandTimeout = DurationStyle.detectAndParse(text.isBlank() ? "2s" : text.strip());
     if (timeout.multipliedBy(2).compareTo(commandTimeout) >= 0) {
       LOG.warn(
-          "monolock.replicas.timeout ({} ms) is not below half of monolock.command-timeout ({} ms), so a slow replica makes calls time out and connections close. Lower the first or raise the second.",
+          "monolock.replicas.timeout ({} ms) is not below half of monolock.command-timeout ({} ms), so {}. Lower the first or raise the second.",
           timeout.toMillis(),
-          commandTimeout.toMillis());
+          commandTimeout.toMillis(),
+          count == null
+              ? "the store waits for less"
+              : "a slow replica makes calls time out and connections close");
     }
   }
 }

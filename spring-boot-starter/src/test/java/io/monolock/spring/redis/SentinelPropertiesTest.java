@@ -117,7 +117,9 @@ class SentinelPropertiesTest {
       value = {
         "replicas.count=1 replicas.timeout=1s | (1000 ms) is not below half of monolock.command-timeout (2000 ms)",
         "replicas.count=1 command-timeout=800ms | (500 ms) is not below half of monolock.command-timeout (800 ms)",
-        "replicas.timeout=100ms | Set monolock.replicas.count",
+        "replicas.timeout=1s | so the store waits for less",
+        "replicas.timeout=100ms |",
+        "command-timeout=800ms |",
         "replicas.count=1 replicas.timeout=1s command-timeout=3s |",
         "replicas.count=0 replicas.timeout=5s |"
       })
@@ -138,6 +140,7 @@ class SentinelPropertiesTest {
       value = {
         "replicas.count=-1 | monolock.replicas.count with value '-1'",
         "replicas.count=1 replicas.timeout=0s | monolock.replicas.timeout with value 'PT0S'",
+        "replicas.timeout=0s | monolock.replicas.timeout with value 'PT0S'",
         "redis.sentinel.username=locks | requires monolock.redis.sentinel.password",
         "redis.sentinel.password=hidden | requires a monolock.redis.url like redis-sentinel://"
       })

@@ -10,6 +10,7 @@ import io.monolock.ReactiveLocker
 import io.monolock.blocking.BlockingLock
 import io.monolock.redis.RedisLockStore
 import io.monolock.spring.Locked
+import io.monolock.store.StoreProblem.Reason
 import io.monolock.test.RedisServer
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.Dispatchers
@@ -270,6 +271,17 @@ class FallbackTest {
       awaitWaiter()
 
       assertThat((failure(kind) as LockStoreException).isLimitExceeded).isTrue()
+      assertThat(ran).isEmpty()
+    }
+
+  @Test
+  fun evictingServerIsNoOutage() =
+    withOrders {
+      server.configure("maxmemory-policy", "allkeys-lru")
+      server.command("SET", "cached", "value")
+      server.configure("maxmemory", "1")
+
+      assertThat((failure(Kind.MONO) as LockStoreException).reason()).isEqualTo(Reason.NOT_DURABLE)
       assertThat(ran).isEmpty()
     }
 

@@ -65,12 +65,12 @@ class ReplicaMappingTest {
   }
 
   @Test
-  void monolockRefusesThatGrantOnlyWithReplicas() {
+  void monolockRefusesThatGrantUnlessWaitingIsOff() {
     RedisURI uri = RedisURI.create(primary.uri());
-    ReactiveLocker plain = ReactiveLocker.create(RedisLockStore.create(client, uri));
-    ReactiveLocker waiting =
+    ReactiveLocker plain =
         ReactiveLocker.create(
-            RedisLockStore.builder(client, uri).replicas(1, Duration.ofSeconds(1)).build());
+            RedisLockStore.builder(client, uri).replicas(0, Duration.ZERO).build());
+    ReactiveLocker waiting = ReactiveLocker.create(RedisLockStore.create(client, uri));
     try {
       replica.pause();
 

@@ -51,7 +51,7 @@ final class Departures {
     if (!checker.settings.capabilities().isReplicated()) {
       return lastSentAt;
     }
-    // With replicas, an attempt finds the keys free, takes them on another connection and waits.
+    // With replicas, an attempt takes the keys and then waits for its confirmation.
     // The keys stay taken while an unconfirmed grant is retried, which delays only the delivery.
     boolean isFirstHolder = handle.history.handles.indexOf(handle) == 0;
     long takenAt = isFirstHolder ? Math.min(lastSentAt, handle.takenAt) : lastSentAt;

@@ -135,9 +135,9 @@ record Request(@Nullable ScriptRequest script, List<Command> commands, List<Stri
       return code == 1;
     }
     Map<String, String> args = arguments(script, script.args());
-    boolean isDryRun = "2".equals(args.get("style"));
+
     boolean fenced = "1".equals(args.get("fenced"));
-    return code == 0 || (isDryRun && code > 0) ? null : Reply.of(code).grant(fenced);
+    return code == 0 ? null : Reply.of(code).grant(fenced);
   }
 
   @Override

@@ -12,6 +12,7 @@ import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -51,38 +52,57 @@ final class SimulatedTransport implements ScriptTransport {
   }
 
   @Override
-  public <T> Mono<T> runReplicated(
-      ScriptRequest script, Function<Object, T> decoder, Predicate<T> isGrant) {
-    if (!requiresReplicas()) {
-      return run(script, false, decoder);
-    }
-    Request request = Request.of(script, link.process);
-    return send(link.grants, request)
-        .map(decoder)
-        .delayUntil(result -> isGrant.test(result) ? awaitReplica(request) : Mono.empty());
+  public <T> Mono<T> runGrant(
+      ScriptRequest script,
+      boolean tracked,
+      Predicate<Object> isGrant,
+      BiFunction<Object, @Nullable StoreFailure, T> decoder) {
+    Connection untracked = capabilities.isReplicated() ? link.grants : link.work;
+    Connection connection = tracked && openTracked(script.keys()[0]) ? link.wait : untracked;
+    return sendAndConfirm(connection, Request.of(script, link.process), isGrant, decoder);
   }
 
   @Override
-  public Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest script) {
+  public Mono<ParkedReply> runParked(
+      String[] lists, Duration timeout, ScriptRequest script, Predicate<Object> isGrant) {
     for (Connection connection : isClosed ? List.<Connection>of() : link.parking) {
       if (!connection.isOpen()) {
         connection.open();
         break;
       }
       if (connection.isIdle()) {
-        return send(connection, Request.of(script, link.process).behindPop(lists))
-            .map(reply -> new ParkedReply(reply, true));
+        return sendAndConfirm(
+            connection,
+            Request.of(script, link.process).behindPop(lists),
+            isGrant,
+            (reply, unconfirmed) -> new ParkedReply(reply, unconfirmed, true));
       }
     }
     return Mono.empty();
   }
 
-  private Mono<Object> awaitReplica(Request grant) {
-    return send(link.grants, grant.thenWait())
-        .onErrorReturn(false)
-        .filter(Boolean.TRUE::equals)
-        .switchIfEmpty(
-            Mono.error(() -> new StoreFailure(Reason.NOT_REPLICATED, true, "no replica", null)));
+  /** Sends {@code WAIT} after the reply, as the store does when no earlier one covers the grant. */
+  private <T> Mono<T> sendAndConfirm(
+      Connection connection,
+      Request request,
+      Predicate<Object> isGrant,
+      BiFunction<Object, @Nullable StoreFailure, T> decoder) {
+    return send(connection, request)
+        .flatMap(
+            reply ->
+                isReplicated(connection, request, isGrant.test(reply))
+                    .map(
+                        isConfirmed -> decoder.apply(reply, isConfirmed ? null : notReplicated())));
+  }
+
+  private Mono<Boolean> isReplicated(Connection connection, Request request, boolean isGrant) {
+    return isGrant && capabilities.isReplicated()
+        ? send(connection, request.thenWait()).map(Boolean.TRUE::equals).onErrorReturn(false)
+        : Mono.just(true);
+  }
+
+  private static StoreFailure notReplicated() {
+    return new StoreFailure(Reason.NOT_REPLICATED, true, "no replica", null);
   }
 
   private Mono<Object> send(Connection connection, Request request) {
@@ -97,11 +117,6 @@ final class SimulatedTransport implements ScriptTransport {
               .forEach(link.storeListener::sent);
           connection.send(request, sink);
         });
-  }
-
-  @Override
-  public boolean requiresReplicas() {
-    return capabilities.isReplicated();
   }
 
   @Override

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import reactor.core.publisher.Mono;
@@ -61,8 +62,9 @@ final class ComparingTransport implements ScriptTransport, Keyspace.Clock {
 
   /** Runs the script at once, as if a signal had been waiting. */
   @Override
-  public Mono<ParkedReply> runParked(String[] lists, Duration timeout, ScriptRequest request) {
-    return run(request, false, reply -> new ParkedReply(reply, true));
+  public Mono<ParkedReply> runParked(
+      String[] lists, Duration timeout, ScriptRequest request, Predicate<Object> isGrant) {
+    return run(request, false, reply -> new ParkedReply(reply, null, true));
   }
 
   @Override
@@ -146,14 +148,12 @@ final class ComparingTransport implements ScriptTransport, Keyspace.Clock {
   }
 
   @Override
-  public <T> Mono<T> runReplicated(
-      ScriptRequest request, Function<Object, T> decoder, Predicate<T> isGrant) {
-    return run(request, false, decoder);
-  }
-
-  @Override
-  public boolean requiresReplicas() {
-    return false;
+  public <T> Mono<T> runGrant(
+      ScriptRequest request,
+      boolean tracked,
+      Predicate<Object> isGrant,
+      BiFunction<Object, StoreFailure, T> decoder) {
+    return run(request, false, reply -> decoder.apply(reply, null));
   }
 
   @Override

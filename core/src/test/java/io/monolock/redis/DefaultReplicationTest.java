@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.redis;
+
+import static io.monolock.redis.Lockers.LIMIT;
+import static io.monolock.redis.Lockers.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.awaitility.Awaitility.await;
+
+import io.lettuce.core.RedisURI;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
+import io.monolock.store.StoreProblem.Reason;
+import io.monolock.test.CapturedLog;
+import io.monolock.test.CommandProxy;
+import io.monolock.test.CommandRecorder;
+import io.monolock.test.FaultProxy;
+import io.monolock.test.RedisCluster;
+import io.monolock.test.RedisSentinels;
+import io.monolock.test.RedisServer;
+import io.monolock.test.ReplicaPair;
+import io.monolock.test.ServerNode;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.Disposable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
+
+/** With default settings, a grant waits for the replicas that the primary has. */
+@Tag("thorough")
+class DefaultReplicationTest {
+
+  private static final LockOptions OPTIONS = LockOptions.of(Duration.ofHours(1)).waitAtMost(LIMIT);
+
+  /** Less than the time for which a last replica counts if nothing flags it as failed. */
+  private static final LockOptions UNTIL_FLAGGED = OPTIONS.waitAtMost(Duration.ofSeconds(22));
+
+  private static final String TOKEN = "Alice-Alice-Alice-Alic";
+
+  @RegisterExtension final Lockers lockers = new Lockers();
+
+  private ReplicaPair pair() {
+    ReplicaPair pair = lockers.closing(ReplicaPair.start());
+    awaitReplicas(pair.primary(), 1);
+    return pair;
+  }
+
+  /** A replica that has just synchronized may not have acknowledged anything yet. */
+  private static void awaitReplicas(RedisServer primary, int number) {
+    primary.command("SET", "{key}:synchronized", "1");
+    await().atMost(LIMIT).until(() -> primary.commandAsLong("WAIT", "" + number, "100") >= number);
+  }
+
+  private static LockStoreException refusal(Mono<?> call) {
+    return assertThatExceptionOfType(LockStoreException.class).isThrownBy(() -> get(call)).actual();
+  }
+
+  private static RedisURI asUser(RedisServer server, String denied) {
+    server.command(("ACL SETUSER app on >secret ~* +@all " + denied).split(" "));
+    return RedisURI.builder(RedisURI.create(server.uri()))
+        .withAuthentication("app", "secret")
+        .build();
+  }
+
+  private RedisLockStore.Builder builder(RedisServer server) {
+    return RedisLockStore.builder(lockers.client(), RedisURI.create(server.uri()));
+  }
+
+  @Test
+  void grantThatTheReplicaLacksFailsAndLeavesNoKeyInAnyMode() {
+    ReplicaPair pair = pair();
+    ReactiveLocker locker =
+        lockers.over(builder(pair.primary()).replicaTimeout(Duration.ofMillis(50)).build());
+    get(locker.withLock("warm", OPTIONS, Mono.empty()));
+    pair.replica().pause();
+
+    for (LockOptions mode :
+        List.of(OPTIONS, OPTIONS.fair(true), OPTIONS.shared(true), OPTIONS.permits(2))) {
+      for (LockOptions options : List.of(mode, mode.token(TOKEN))) {
+        assertThat(refusal(locker.tryAcquire("key", options)).reason())
+            .isEqualTo(Reason.NOT_REPLICATED);
+        await().atMost(LIMIT).until(() -> pair.primary().commandAsLong("EXISTS", "key") == 0);
+      }
+    }
+  }
+
+  @Test
+  void unconfirmedReentryKeepsTheTokensLock() {
+    ReplicaPair pair = pair();
+    get(lockers.on(pair.primary().uri()).acquire("key", OPTIONS.token(TOKEN)));
+    ReactiveLocker other = lockers.on(pair.primary().uri());
+    pair.replica().pause();
+
+    refusal(other.tryAcquire("key", OPTIONS.token(TOKEN)));
+    get(other.close());
+
+    assertThat(pair.primary().commandAsLong("EXISTS", "key")).isOne();
+  }
+
+  @Test
+  void waitIsSentBeforeTheGrantHasArrived() {
+    ReplicaPair pair = pair();
+    FaultProxy proxy = lockers.closing(FaultProxy.before(pair.primary()));
+    RedisLockStore store = RedisLockStore.create(lockers.client(), RedisURI.create(proxy.uri()));
+    ReactiveLocker locker = lockers.over(store);
+    get(store.warmUp().then(locker.withLock("warm", OPTIONS, Mono.empty())));
+    CommandRecorder recorder = lockers.closing(CommandRecorder.of(pair.primary()));
+    proxy.dropReplies(true);
+
+    locker.tryAcquire("key", OPTIONS).subscribe(lock -> {}, closed -> {});
+
+    await().atMost(Duration.ofSeconds(8)).until(() -> !recorder.commands("WAIT").isEmpty());
+    proxy.reset();
+    proxy.cut();
+  }
+
+  @Test
+  void waiterParksItsAttemptAndGetsAReplicatedGrant() {
+    ReplicaPair pair = pair();
+    CommandRecorder recorder = lockers.closing(CommandRecorder.of(pair.primary()));
+    List<Long> onReplica = new CopyOnWriteArrayList<>();
+    Mono<Long> body =
+        Mono.fromCallable(() -> pair.replica().commandAsLong("EXISTS", "key"))
+            .subscribeOn(Schedulers.boundedElastic())
+            .doOnNext(onReplica::add)
+            .delayElement(Duration.ofMillis(10));
+
+    Disposable callers =
+        Flux.just(lockers.on(pair.primary().uri()), lockers.on(pair.primary().uri()))
+            .flatMap(locker -> locker.withLock("key", OPTIONS.fair(true), body).retry().repeat())
+            .subscribe();
+    await().atMost(LIMIT).until(() -> recorder.commands("BLPOP").size() >= 20);
+    List<Long> seen = List.copyOf(onReplica);
+    callers.dispose();
+
+    assertThat(seen).containsOnly(1L);
+  }
+
+  @Test
+  void replicaThatAttachesLaterIsAwaited() {
+    ReplicaPair pair = pair();
+    pair.cutReplication();
+    ReactiveLocker locker = lockers.on(pair.primary().uri());
+    get(locker.withLock("warm", OPTIONS, Mono.empty()));
+    pair.mendReplication();
+    awaitReplicas(pair.primary(), 1);
+    CommandRecorder recorder = lockers.closing(CommandRecorder.of(pair.primary()));
+    await()
+        .atMost(LIMIT)
+        .until(
+            () -> {
+              get(locker.withLock("warm", OPTIONS, Mono.empty()));
+              return !recorder.commands("WAIT").isEmpty();
+            });
+
+    pair.replica().pause();
+
+    assertThat(refusal(locker.tryAcquire("key", OPTIONS)).reason())
+        .isEqualTo(Reason.NOT_REPLICATED);
+  }
+
+  @Test
+  void deadReplicaIsReportedAndStopsCountingWithoutAnyCaller() {
+    ReplicaPair pair = pair();
+    RedisLockStore store = builder(pair.primary()).build();
+    ReactiveLocker locker = lockers.over(store);
+    get(store.warmUp());
+    CapturedLog log = lockers.closing(new CapturedLog());
+
+    pair.replica().kill();
+
+    await()
+        .atMost(UNTIL_FLAGGED.waitAtMost())
+        .until(
+            () ->
+                log.lines("WARN").stream()
+                    .anyMatch(line -> line.contains(pair.primary().port() + " wait for 0 of 1")));
+    assertThat(get(locker.tryAcquire("key", OPTIONS))).isNotNull();
+    assertThat(get(store.warnings().collectList()))
+        .singleElement()
+        .asString()
+        .contains("0 of 1 replicas");
+  }
+
+  @Test
+  void lastReplicaStopsCountingOnceTheClusterFlagsIt() {
+    RedisCluster cluster = lockers.closing(RedisCluster.start());
+    ServerNode primary = cluster.ownerOf("key");
+    awaitReplicas(primary.server(), 1);
+    ReactiveLocker locker = lockers.on(cluster);
+    get(locker.withLock("key", OPTIONS, Mono.empty()));
+
+    cluster.replicasOf(primary).get(0).server().pause();
+
+    assertThat(refusal(locker.tryAcquire("key", OPTIONS)).reason())
+        .isEqualTo(Reason.NOT_REPLICATED);
+    assertThat(get(locker.acquire("key", UNTIL_FLAGGED))).isNotNull();
+  }
+
+  @Test
+  void lastReplicaStopsCountingOnceTheSentinelsFlagIt() {
+    RedisSentinels sentinels = lockers.closing(RedisSentinels.start());
+    awaitReplicas(sentinels.master().server(), 2);
+    ReactiveLocker locker = lockers.on(sentinels.uri());
+    get(locker.withLock("key", OPTIONS, Mono.empty()));
+
+    sentinels.replicas().forEach(replica -> replica.server().pause());
+
+    assertThat(refusal(locker.tryAcquire("key", OPTIONS)).reason())
+        .isEqualTo(Reason.NOT_REPLICATED);
+    assertThat(get(locker.acquire("key", UNTIL_FLAGGED))).isNotNull();
+  }
+
+  @Test
+  void plannedSentinelFailoverGrantsNoKeyTwice() {
+    RedisSentinels sentinels = lockers.closing(RedisSentinels.start());
+    awaitReplicas(sentinels.master().server(), 2);
+    ReactiveLocker locker = lockers.on(sentinels.uri());
+    List<String> granted = new CopyOnWriteArrayList<>();
+    Disposable load =
+        Flux.interval(Duration.ofMillis(10))
+            .onBackpressureDrop()
+            .map(i -> "order:" + i)
+            .flatMap(
+                key ->
+                    locker
+                        .tryAcquire(key, OPTIONS)
+                        .doOnNext(lock -> granted.add(key))
+                        .onErrorComplete())
+            .subscribe();
+    await().atMost(LIMIT).until(() -> granted.size() > 20);
+
+    RedisServer next = sentinels.awaitNewMaster(sentinels.beginPlannedFailover()).server();
+    int before = granted.size();
+    await().atMost(LIMIT).until(() -> granted.size() > before + 20);
+    load.dispose();
+
+    assertThat(granted).allMatch(key -> next.commandAsLong("EXISTS", key) == 1);
+  }
+
+  @Test
+  void zeroReplicasTurnsWaitingOff() {
+    ReplicaPair pair = pair();
+    ReactiveLocker locker =
+        lockers.over(builder(pair.primary()).replicas(0, Duration.ZERO).build());
+    pair.replica().pause();
+
+    assertThat(get(locker.tryAcquire("key", OPTIONS))).isNotNull();
+  }
+
+  @Test
+  void waitIsShortenedForAShortCommandTimeout() {
+    ReplicaPair pair = pair();
+    ReactiveLocker locker =
+        lockers.over(builder(pair.primary()).replicaTimeout(LIMIT).build(), Duration.ofSeconds(3));
+    get(locker.withLock("warm", OPTIONS, Mono.empty()));
+    pair.replica().pause();
+
+    assertThat(refusal(locker.tryAcquire("key", OPTIONS))).hasMessageContaining("after 1200 ms");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"WAIT", "INFO ROLE"})
+  void serviceWithoutCommandsKeepsWorking(String missing) {
+    CommandProxy.Rule rule =
+        command ->
+            Optional.of("-ERR unsupported command")
+                .filter(any -> List.of(missing.split(" ")).contains(command.get(0)));
+    CommandProxy service = lockers.closing(CommandProxy.before(pair().primary(), () -> rule));
+
+    assertThat(get(lockers.on(service.uri()).tryAcquire("key", OPTIONS))).isNotNull();
+  }
+
+  @Test
+  void userWithoutInfoCountsReplicasWithRole() {
+    ReplicaPair pair = pair();
+    ReactiveLocker locker = lockers.on(asUser(pair.primary(), "-info"));
+    get(locker.withLock("warm", OPTIONS, Mono.empty()));
+    pair.replica().pause();
+
+    assertThat(refusal(locker.tryAcquire("key", OPTIONS)).reason())
+        .isEqualTo(Reason.NOT_REPLICATED);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"-wait", "-info -role"})
+  void userThatCannotAwaitListedReplicasIsRefusedUntilItMay(String denied) {
+    ReplicaPair pair = pair();
+    List<RedisURI> uris =
+        Stream.of(pair.primary(), pair.replica()).map(server -> asUser(server, denied)).toList();
+    ReactiveLocker locker = lockers.over(RedisLockStore.create(lockers.client(), uris));
+
+    assertThat(refusal(locker.acquire("key", OPTIONS.token(TOKEN))))
+        .hasMessageContainingAll("+info +wait", "monolock.replicas.count=0")
+        .matches(e -> e.reason() == Reason.PERMISSION && !e.isTransient());
+    assertThat(pair.primary().commandAsLong("EXISTS", "key")).isZero();
+
+    pair.primary().command("ACL", "SETUSER", "app", "+info", "+wait");
+    await()
+        .atMost(LIMIT)
+        .ignoreExceptions()
+        .until(() -> get(locker.tryAcquire("key", OPTIONS)) != null);
+  }
+
+  @Test
+  void clusterUserThatCannotCountReplicasIsRefused() {
+    RedisCluster cluster = lockers.closing(RedisCluster.start());
+    RedisURI[] seeds =
+        cluster.nodes().stream()
+            .map(node -> asUser(node.server(), "-info -role"))
+            .toArray(RedisURI[]::new);
+    ReactiveLocker locker = lockers.over(RedisLockStore.create(lockers.client(seeds)));
+
+    assertThat(refusal(locker.acquire("key", OPTIONS))).hasMessageContaining("+info +wait");
+  }
+}
