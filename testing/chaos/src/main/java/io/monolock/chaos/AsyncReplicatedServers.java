@@ -27,16 +27,18 @@ abstract class AsyncReplicatedServers implements ChaosServers {
    * Starts monitoring the servers for failovers.
    *
    * @param nodes all primaries and replicas
+   * @param replicas the number of replicas of each primary
    * @param proxies the proxies of these nodes and of any other servers
    * @param ownedKeys returns the keys for which a node considers itself the primary
    */
   AsyncReplicatedServers(
       List<ServerNode> nodes,
+      int replicas,
       List<NamedProxy> proxies,
       Function<ServerNode, Set<String>> ownedKeys) {
     this.nodes = nodes;
     this.proxies = proxies;
-    this.failoverMonitor = FailoverMonitor.start(nodes, ownedKeys);
+    this.failoverMonitor = FailoverMonitor.start(nodes, replicas, ownedKeys);
   }
 
   /** The settings of each server. */

@@ -140,6 +140,7 @@ sealed interface CallEvent {
    * @param schedulingDelay how long its JVM's threads were delayed from invalidSince to notified
    * @param expectsNotification whether its body must be notified of a loss
    * @param revived whether it was seen valid after it was seen invalid
+   * @param firstDeadline its deadline when it was received
    */
   record HandleHeld(
       long at,
@@ -154,7 +155,8 @@ sealed interface CallEvent {
       long notified,
       long schedulingDelay,
       boolean expectsNotification,
-      boolean revived)
+      boolean revived,
+      long firstDeadline)
       implements CallEvent {
 
     static final long NEVER = Long.MIN_VALUE;
@@ -176,7 +178,8 @@ sealed interface CallEvent {
           "" + notified,
           "" + schedulingDelay,
           "" + expectsNotification,
-          "" + revived);
+          "" + revived,
+          "" + firstDeadline);
     }
 
     @Override
@@ -248,7 +251,8 @@ sealed interface CallEvent {
               Long.parseLong(fields.get(10)),
               Long.parseLong(fields.get(11)),
               Boolean.parseBoolean(fields.get(12)),
-              Boolean.parseBoolean(fields.get(13)));
+              Boolean.parseBoolean(fields.get(13)),
+              Long.parseLong(fields.get(14)));
       default -> throw new IllegalArgumentException("Unknown event: " + line);
     };
   }

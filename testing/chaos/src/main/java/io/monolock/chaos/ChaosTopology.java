@@ -54,7 +54,7 @@ enum ChaosTopology {
    * broken stores do not cover them.
    */
   boolean parksAttempts(InjectedBug bug) {
-    return this != QUORUM && this != REPLICATED && bug == InjectedBug.NONE;
+    return this != QUORUM && bug == InjectedBug.NONE;
   }
 
   /**

@@ -24,8 +24,9 @@ import java.util.Optional;
  *
  * <p>With asynchronous replication, a failover may lose the latest writes. A key may then have two
  * holders, a released lock may still exist, and a reader may get the stale fencing token of earlier
- * readers. These findings are excused and counted if the key had such a failover at that time.
- * Everything else is a violation, including other fencing token regressions.
+ * readers. These findings are excused and counted if such a failover {@linkplain
+ * LossyFailover#explains explains} them. Everything else is a violation, including other fencing
+ * token regressions.
  */
 final class Checker {
 

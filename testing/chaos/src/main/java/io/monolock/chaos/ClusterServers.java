@@ -20,7 +20,7 @@ final class ClusterServers extends AsyncReplicatedServers {
   private final RedisCluster cluster;
 
   private ClusterServers(RedisCluster cluster) {
-    super(cluster.nodes(), proxiesOf("node", cluster.nodes()).toList(), ownedKeysIn(cluster));
+    super(cluster.nodes(), 1, proxiesOf("node", cluster.nodes()).toList(), ownedKeysIn(cluster));
     this.cluster = cluster;
   }
 

@@ -8,9 +8,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +32,10 @@ final class FailoverMonitor implements AutoCloseable {
   private final Map<ServerNode, NodeState> states = new HashMap<>();
   private final Map<String, ServerNode> lastPrimaries = new HashMap<>();
   private final List<LossyFailover> lossy = new ArrayList<>();
+
+  /** The former primaries of each failover. */
+  private final List<List<NodeState>> formerPrimaries = new ArrayList<>();
+
   private final Function<ServerNode, Set<String>> ownedKeys;
   private volatile boolean isClosed;
 
@@ -37,13 +43,15 @@ final class FailoverMonitor implements AutoCloseable {
   private static final class NodeState {
 
     private final String name;
+    private final ReplicaMonitor replicas;
     private Set<String> keys = Set.of();
     private long seenAt = System.nanoTime();
     private long observations;
     private boolean isGraceful;
 
-    NodeState(String name) {
+    NodeState(String name, int replicas) {
       this.name = name;
+      this.replicas = new ReplicaMonitor(replicas);
     }
   }
 
@@ -55,13 +63,14 @@ final class FailoverMonitor implements AutoCloseable {
    * Starts polling.
    *
    * @param nodes all nodes that may become a primary; they must be running and settled
+   * @param replicas the number of replicas that each primary should have
    * @param ownedKeys returns the keys for which a node considers itself the primary
    */
   static FailoverMonitor start(
-      List<ServerNode> nodes, Function<ServerNode, Set<String>> ownedKeys) {
+      List<ServerNode> nodes, int replicas, Function<ServerNode, Set<String>> ownedKeys) {
     FailoverMonitor monitor = new FailoverMonitor(ownedKeys);
     for (ServerNode node : nodes) {
-      NodeState state = new NodeState("node " + (nodes.indexOf(node) + 1));
+      NodeState state = new NodeState("node " + (nodes.indexOf(node) + 1), replicas);
       state.keys = ownedKeys.apply(node);
       state.keys.forEach(key -> monitor.lastPrimaries.put(key, node));
       monitor.states.put(node, state);
@@ -78,17 +87,19 @@ final class FailoverMonitor implements AutoCloseable {
 
   /** Returns the lossy failovers so far. */
   synchronized List<LossyFailover> lossy() {
-    return List.copyOf(lossy);
+    return IntStream.range(0, lossy.size())
+        .mapToObj(i -> lossy.get(i).with(unprotected(formerPrimaries.get(i))))
+        .toList();
+  }
+
+  private static List<LossyFailover.Period> unprotected(List<NodeState> nodes) {
+    return nodes.stream().flatMap(node -> node.replicas.unprotected().stream()).toList();
   }
 
   /** Ends the open failovers now, although the former primary may still accept writes. */
   synchronized void endNow() {
     long now = System.nanoTime();
-    lossy.replaceAll(
-        each ->
-            each.until() == LossyFailover.ONGOING
-                ? new LossyFailover(each.keys(), each.from(), now, each.primary())
-                : each);
+    lossy.replaceAll(each -> each.until() == LossyFailover.ONGOING ? each.endedAt(now) : each);
   }
 
   /** Waits until all servers agree on one primary per key. */
@@ -137,34 +148,47 @@ final class FailoverMonitor implements AutoCloseable {
   private void observeForever(ServerNode node) {
     while (!isClosed) {
       long before = System.nanoTime();
-      Set<String> keys = poll(node);
-      if (keys != null) {
-        onPolled(node, keys, before, System.nanoTime());
+      Poll poll = poll(node);
+      if (poll != null) {
+        onPolled(node, poll, before, System.nanoTime());
       }
       LockSupport.parkNanos(POLL_INTERVAL_NANOS);
     }
   }
 
-  private @Nullable Set<String> poll(ServerNode node) {
+  private record Poll(Set<String> keys, String replication) {}
+
+  private @Nullable Poll poll(ServerNode node) {
     if (!node.server().isRunning()) {
-      return Set.of();
+      return new Poll(Set.of(), "");
     }
     try {
-      return ownedKeys.apply(node);
+      return new Poll(
+          ownedKeys.apply(node),
+          String.valueOf(node.server().commandAsString("INFO", "replication")));
     } catch (RedisException | IllegalStateException e) {
       return null;
     }
   }
 
-  private synchronized void onPolled(
-      ServerNode node, Set<String> keys, long sentAt, long repliedAt) {
+  private synchronized void onPolled(ServerNode node, Poll poll, long sentAt, long repliedAt) {
     NodeState state = state(node);
+    state.replicas.onPolled(poll.replication, state.seenAt, repliedAt);
+    Set<String> keys = poll.keys;
     Set<String> gained = new HashSet<>(keys);
     gained.removeAll(state.keys);
     if (!state.isGraceful) {
       gained.removeIf(key -> node.equals(lastPrimaries.get(key)));
       if (!gained.isEmpty()) {
-        lossy.add(new LossyFailover(gained, state.seenAt, LossyFailover.ONGOING, state.name));
+        lossy.add(
+            new LossyFailover(gained, state.seenAt, LossyFailover.ONGOING, state.name, List.of()));
+        formerPrimaries.add(
+            gained.stream()
+                .map(lastPrimaries::get)
+                .filter(Objects::nonNull)
+                .distinct()
+                .map(this::state)
+                .toList());
       }
     }
     state.keys = keys;
@@ -175,7 +199,7 @@ final class FailoverMonitor implements AutoCloseable {
         failover ->
             failover.until() == LossyFailover.ONGOING
                     && failover.keys().stream().allMatch(this::hasOnePrimary)
-                ? new LossyFailover(failover.keys(), failover.from(), repliedAt, failover.primary())
+                ? failover.endedAt(repliedAt)
                 : failover);
   }
 

@@ -17,6 +17,7 @@ final class HandleWatch {
   private final boolean expectsNotification;
   private final long receivedAt = System.nanoTime();
   private final long sentAt;
+  private final long firstDeadline;
   private long validUntil = HandleHeld.NEVER;
   private long invalidSince = HandleHeld.NEVER;
   private List<Long> delaysBefore = List.of();
@@ -35,6 +36,7 @@ final class HandleWatch {
     this.options = options;
     this.expectsNotification = expectsNotification;
     this.sentAt = receivedAt - sinceSent(lock, options.ttl());
+    this.firstDeadline = receivedAt + lock.remaining().toNanos();
   }
 
   /** The deadline is the send time plus the TTL, minus a safety margin of 1% and 2 ms. */
@@ -84,6 +86,7 @@ final class HandleWatch {
             now,
             watcher.delaySince(delaysBefore),
             expectsNotification,
-            revived));
+            revived,
+            firstDeadline));
   }
 }

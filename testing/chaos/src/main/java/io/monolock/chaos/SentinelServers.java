@@ -22,6 +22,7 @@ final class SentinelServers extends AsyncReplicatedServers {
   private SentinelServers(RedisSentinels sentinels) {
     super(
         sentinels.nodes(),
+        sentinels.replicas().size(),
         Stream.concat(
                 proxiesOf("server", sentinels.nodes()),
                 proxiesOf("sentinel", sentinels.sentinels()))

@@ -28,7 +28,8 @@ class CallEventTest {
             6,
             7,
             true,
-            false));
+            false,
+            8));
   }
 
   @ParameterizedTest

@@ -34,7 +34,8 @@ class CheckerTest {
         until,
         0,
         true,
-        false);
+        false,
+        Long.MAX_VALUE);
   }
 
   private static HandleHeld lost(
@@ -52,7 +53,8 @@ class CheckerTest {
         notified,
         late,
         expectsNotification,
-        false);
+        false,
+        Long.MAX_VALUE);
   }
 
   private static List<String> violatedRules(CallEvent... events) {
@@ -109,7 +111,20 @@ class CheckerTest {
   void handleThatWasNeverValidIsIgnored() {
     HandleHeld never =
         new HandleHeld(
-            5, 5, "x", List.of("a"), 1, false, 9, HandleHeld.NEVER, 5, 6, 0, true, false);
+            5,
+            5,
+            "x",
+            List.of("a"),
+            1,
+            false,
+            9,
+            HandleHeld.NEVER,
+            5,
+            6,
+            0,
+            true,
+            false,
+            Long.MAX_VALUE);
     assertThat(violatedRules(never, held("y", 2, 0, 10, "a"))).isEmpty();
   }
 
@@ -136,7 +151,8 @@ class CheckerTest {
         until,
         0,
         true,
-        false);
+        false,
+        Long.MAX_VALUE);
   }
 
   private static final long ROUND_TRIP = FifoCheck.ROUND_TRIP_NANOS;
@@ -195,7 +211,8 @@ class CheckerTest {
             sent + 1,
             0,
             true,
-            false);
+            false,
+            Long.MAX_VALUE);
     History history =
         History.of(
             new CallBegan(0, "2-0", "SCOPE of [d, a]"),
@@ -310,7 +327,20 @@ class CheckerTest {
   void grantWithDelayedReplyMayHaveLowerFencingToken() {
     HandleHeld late =
         new HandleHeld(
-            12, 1, "x", List.of("a"), 1, false, 1, 13, HandleHeld.NEVER, 13, 0, true, false);
+            12,
+            1,
+            "x",
+            List.of("a"),
+            1,
+            false,
+            1,
+            13,
+            HandleHeld.NEVER,
+            13,
+            0,
+            true,
+            false,
+            Long.MAX_VALUE);
     assertThat(violatedRules(held("y", 2, 5, 11, "a"), late)).isEmpty();
   }
 
@@ -348,7 +378,8 @@ class CheckerTest {
   void handleBecomingValidAgainIsViolation() {
     assertThat(
             violatedRules(
-                new HandleHeld(0, 0, "x", List.of("a"), 1, false, 1, 5, 3, 6, 0, true, true)))
+                new HandleHeld(
+                    0, 0, "x", List.of("a"), 1, false, 1, 5, 3, 6, 0, true, true, Long.MAX_VALUE)))
         .containsExactly(Checker.STAYS_INVALID);
   }
 
@@ -424,9 +455,35 @@ class CheckerTest {
             History.of(
                 new CallEvent.CallBegan(0, "z", "a permit"),
                 new HandleHeld(
-                    2, 2, "x", List.of(key), unlimited, true, 0, 20, never, 20, 0, true, false),
+                    2,
+                    2,
+                    "x",
+                    List.of(key),
+                    unlimited,
+                    true,
+                    0,
+                    20,
+                    never,
+                    20,
+                    0,
+                    true,
+                    false,
+                    Long.MAX_VALUE),
                 new HandleHeld(
-                    3, 3, "y", List.of(key), unlimited, true, 0, 20, never, 20, 0, true, false),
+                    3,
+                    3,
+                    "y",
+                    List.of(key),
+                    unlimited,
+                    true,
+                    0,
+                    20,
+                    never,
+                    20,
+                    0,
+                    true,
+                    false,
+                    Long.MAX_VALUE),
                 new HandleHeld(
                     9,
                     8,
@@ -440,6 +497,7 @@ class CheckerTest {
                     20,
                     0,
                     true,
-                    false))));
+                    false,
+                    Long.MAX_VALUE))));
   }
 }

@@ -25,7 +25,7 @@ class FailoverMonitorTest {
   @BeforeEach
   void startMonitor() {
     follow(replica, primary);
-    monitor = FailoverMonitor.start(servers.nodes(), SentinelServers::ownedKeys);
+    monitor = FailoverMonitor.start(servers.nodes(), 1, SentinelServers::ownedKeys);
   }
 
   @AfterEach

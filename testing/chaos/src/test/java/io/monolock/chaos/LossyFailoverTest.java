@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 class LossyFailoverTest {
 
   private static final Duration TTL = Duration.ofNanos(1_000);
-  private static final LossyFailover FAILOVER = new LossyFailover(Set.of("a"), 100, 200, "node 4");
+  private static final LossyFailover FAILOVER =
+      new LossyFailover(Set.of("a"), 100, 200, "node 4", List.of(new LossyFailover.Period(0, 200)));
 
   private static HandleHeld held(long fencingToken, long sent, long at, long until, String key) {
     return held(1, fencingToken, sent, at, until, key);
@@ -34,7 +35,8 @@ class LossyFailoverTest {
         until,
         0,
         true,
-        false);
+        false,
+        sent + TTL.toNanos());
   }
 
   private static Findings check(CallEvent... events) {
@@ -63,6 +65,24 @@ class LossyFailoverTest {
   @Test
   void excusesLockGrantedByReplacedButActivePrimary() {
     assertExcused(check(held(1, 150, 160, 400, "a"), held(2, 170, 180, 190, "a")));
+  }
+
+  @Test
+  void doesNotExcuseLostGrantOfPrimaryThatHadItsReplicas() {
+    LossyFailover replicated = FAILOVER.with(List.of(new LossyFailover.Period(0, 40)));
+
+    assertThat(replicated.explains("a", held(1, 50, 60, 400, "a"), held(2, 300, 310, 320, "a")))
+        .isFalse();
+  }
+
+  @Test
+  void excusesLostExtension() {
+    LossyFailover replicated = FAILOVER.with(List.of());
+
+    assertThat(
+            replicated.explains(
+                "a", held(1, 50, 60, 2_000, "a"), held(2, 1_100, 1_110, 1_120, "a")))
+        .isTrue();
   }
 
   @Test
@@ -120,7 +140,13 @@ class LossyFailoverTest {
 
   @Test
   void ongoingFailoverExcusesFindingsIndefinitely() {
-    LossyFailover open = new LossyFailover(Set.of("a"), 100, LossyFailover.ONGOING, "node 4");
+    LossyFailover open =
+        new LossyFailover(
+            Set.of("a"),
+            100,
+            LossyFailover.ONGOING,
+            "node 4",
+            List.of(new LossyFailover.Period(0, 1_000)));
     assertThat(
             open.explains(
                 "a", held(1, 1_000, 1_010, 2_000, "a"), held(2, 1_020, 1_030, 2_000, "a")))
