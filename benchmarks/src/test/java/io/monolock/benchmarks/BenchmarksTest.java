@@ -46,6 +46,7 @@ class BenchmarksTest {
         .contains(
             "| 2 of 20 keys, 4 x 16 |",
             "| fenced, 16 x 1 |",
+            "| free keys, 1 x 16 |",
             "| @Locked, reactive |",
             "| @Locked, blocking |",
             "| Redisson, blocking |",
@@ -54,7 +55,8 @@ class BenchmarksTest {
             "| Redisson permit |",
             "| Monolock, quorum of 3 |",
             "| All cores busy |");
-    assertThat(names(charts(folder))).containsExactly("contention.svg", "overhead.svg");
+    assertThat(names(charts(folder)))
+        .containsExactly("contention.svg", "overhead.svg", "replica.svg");
   }
 
   @Test

@@ -66,7 +66,7 @@ final class ContendingInstances implements Workload {
 
   private Mono<?> lockOnce(Instance instance, int caller) {
     LockType type = pattern.nextType();
-    List<Integer> keys = pattern.nextKeys();
+    List<Integer> keys = pattern.nextKeys(caller);
     long requestedAt = System.nanoTime();
     Mono<Long> body =
         Mono.using(

@@ -6,8 +6,20 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** The rows of the contention benchmark: which locks are requested, and by how many callers. */
+/** The rows of the contention benchmarks: which locks are requested, and by how many callers. */
 public enum ContentionPattern {
+  FREE_1X1("free key", LockType.EXCLUSIVE, 1, 1),
+  FREE_1X16("free keys", LockType.EXCLUSIVE, 1, 16) {
+    @Override
+    int keyCount() {
+      return callersPerInstance();
+    }
+
+    @Override
+    List<Integer> nextKeys(int caller) {
+      return List.of(caller % keyCount());
+    }
+  },
   EXCLUSIVE_4X16("exclusive", LockType.EXCLUSIVE, 4, 16),
   EXCLUSIVE_16X1("exclusive", LockType.EXCLUSIVE, 16, 1),
   FENCED_4X16("fenced", LockType.FENCED, 4, 16),
@@ -31,7 +43,7 @@ public enum ContentionPattern {
     }
 
     @Override
-    List<Integer> nextKeys() {
+    List<Integer> nextKeys(int caller) {
       return ThreadLocalRandom.current()
           .ints(0, keyCount())
           .distinct()
@@ -85,8 +97,8 @@ public enum ContentionPattern {
     return type;
   }
 
-  /** Returns the indexes of the keys of the next acquisition, in ascending order. */
-  List<Integer> nextKeys() {
+  /** Returns the indexes of the keys of a caller's next acquisition, in ascending order. */
+  List<Integer> nextKeys(int caller) {
     return List.of(0);
   }
 }

@@ -43,8 +43,11 @@ public enum Contenders {
       uri -> MonolockContender.of(uri, MonolockContender.Style.ACQUIRE)),
   /** On a cluster, all of whose servers are named. */
   CLUSTER("Monolock, Cluster", "#b07d12", MonolockContender::clustered),
-  /** On a server one of whose replicas has to have a grant. */
-  REPLICATED("Monolock, one replica", "#cf4c9a", MonolockContender::replicated),
+  /** On a server with a replica. */
+  REPLICATED(
+      "Monolock, one replica",
+      "#cf4c9a",
+      uri -> MonolockContender.of(uri, MonolockContender.Style.ACQUIRE)),
   /** On several servers, all of which are named. */
   QUORUM("Monolock, quorum of 3", "#946d4f", MonolockContender::quorum),
   /** Redisson's reactive API. */

@@ -77,17 +77,6 @@ final class MonolockContender implements Contender {
         Style.ACQUIRE);
   }
 
-  /** On one server, with grants that one replica has to confirm. */
-  static Contender replicated(String uri) {
-    RedisClient client = RedisClient.create();
-    return new MonolockContender(
-        client,
-        RedisLockStore.builder(client, RedisURI.create(uri))
-            .replicas(1, Duration.ofSeconds(1))
-            .build(),
-        Style.ACQUIRE);
-  }
-
   /** On a cluster. */
   static Contender clustered(String uris) {
     RedisClusterClient client =

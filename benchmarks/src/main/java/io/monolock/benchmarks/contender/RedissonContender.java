@@ -31,12 +31,21 @@ final class RedissonContender implements Contender {
   private final Map<String, RLockReactive> cachedLocks = new ConcurrentHashMap<>();
 
   /**
+   * @param uri a server, or a primary and its replica with a comma between them
    * @param callerType the type of the locks that {@link #caller} uses
    */
   RedissonContender(String uri, LockType callerType) {
     this.callerType = callerType;
     Config config = new Config().setUseScriptCache(true);
-    config.useSingleServer().setAddress(uri);
+    List<String> servers = List.of(uri.split(","));
+    if (servers.size() == 1) {
+      config.useSingleServer().setAddress(uri);
+    } else {
+      config
+          .useMasterSlaveServers()
+          .setMasterAddress(servers.get(0))
+          .addSlaveAddress(servers.get(1));
+    }
     client = Redisson.create(config);
     reactive = client.reactive();
   }

@@ -27,6 +27,7 @@ final class Bench implements AutoCloseable {
   private final PrintWriter out;
   private final String environment;
   private final RedisServer server = RedisServer.start();
+  private final List<RedisServer> replicas = new ArrayList<>();
   private final List<Client> open = new ArrayList<>();
   private final List<Round> rounds = new ArrayList<>();
 
@@ -43,6 +44,19 @@ final class Bench implements AutoCloseable {
 
   RedisServer server() {
     return server;
+  }
+
+  /** Starts a replica of the server, and waits until it confirms writes. */
+  RedisServer startReplica() {
+    RedisServer replica = RedisServer.start();
+    replicas.add(replica);
+    server.configure("repl-diskless-sync-delay", "0");
+    replica.command("REPLICAOF", server.host(), "" + server.port());
+    while (!String.valueOf(server.commandAsString("INFO", "replication"))
+        .contains("state=online")) {
+      pause(Duration.ofMillis(10));
+    }
+    return replica;
   }
 
   /** Starts a client process for each of these contenders that the settings include. */
@@ -189,6 +203,8 @@ final class Bench implements AutoCloseable {
   public void close() {
     try (server) {
       closeClients();
+    } finally {
+      replicas.forEach(RedisServer::close);
     }
   }
 }

@@ -9,6 +9,7 @@ import java.util.Locale;
 
 /** All scenarios, in the order of the performance page. */
 public enum Scenarios {
+  REPLICA,
   CONTENTION,
   ANNOTATION,
   OVERHEAD,
@@ -19,7 +20,8 @@ public enum Scenarios {
 
   private Scenario create() {
     return switch (this) {
-      case CONTENTION -> new Contention();
+      case REPLICA -> Contention.withReplica();
+      case CONTENTION -> Contention.onOneServer();
       case ANNOTATION -> new AnnotationCost();
       case OVERHEAD -> new Overhead();
       case REFRESH -> new Refresh();
