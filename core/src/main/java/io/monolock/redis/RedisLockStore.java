@@ -693,6 +693,11 @@ public final class RedisLockStore implements LockStore {
   }
 
   @Override
+  public boolean areReplicasLagging(LockKeys keys) {
+    return topology.areReplicasLagging(prefix + keys.asList().get(0));
+  }
+
+  @Override
   public void useCommandTimeout(Duration timeout) {
     rules.updateAndGet(current -> current.within(timeout));
   }

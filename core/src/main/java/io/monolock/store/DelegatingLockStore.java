@@ -128,6 +128,11 @@ public abstract class DelegatingLockStore implements LockStore {
   }
 
   @Override
+  public boolean areReplicasLagging(LockKeys keys) {
+    return store.areReplicasLagging(keys);
+  }
+
+  @Override
   public void useCommandTimeout(Duration timeout) {
     store.useCommandTimeout(timeout);
   }

@@ -417,6 +417,19 @@ public interface LockStore {
   }
 
   /**
+   * Returns whether the server answers, but its grants are held up by slow or silent replicas. The
+   * locker then sends a release and an acquisition in place of a transfer, and reports a time limit
+   * that ends an attempt as {@code NOT_REPLICATED}, not as an outage. It must not block or perform
+   * I/O.
+   *
+   * @param keys the keys of one partition
+   * @return {@code true} while grants of the keys wait unusually long; by default {@code false}
+   */
+  default boolean areReplicasLagging(LockKeys keys) {
+    return false;
+  }
+
+  /**
    * Tells the store the command timeout of a locker, so that it can keep its own waits shorter. It
    * is called when the locker is built and must not perform I/O. By default it does nothing.
    *

@@ -4,6 +4,7 @@ package io.monolock.store;
 import static java.util.Objects.requireNonNull;
 
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -15,17 +16,21 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
 
   private static final long serialVersionUID = 3086447764420327700L;
 
+  private enum Effect {
+    HALF_DONE,
+    FRESH_GRANT,
+    REFUSED_RELEASE
+  }
+
   /** The category of the failure. */
   private final Reason reason;
 
   /** Whether a retry may succeed. */
   private final boolean isTransient;
 
-  /** Whether the operation may have been partly applied. */
-  private final boolean isHalfDone;
-
-  /** Whether the token is known to have newly acquired the keys. */
-  private final boolean isAfterFreshGrant;
+  /** What is known about the effects of the operation. */
+  @SuppressWarnings("serial") // The sets of Set.of are serializable.
+  private final Set<Effect> effects;
 
   /** The node that the call was for, if the store has named it. */
   private final @Nullable String node;
@@ -40,7 +45,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    */
   public StoreFailure(
       Reason reason, boolean isTransient, String message, @Nullable Throwable cause) {
-    this(reason, isTransient, message, cause, false, false, null);
+    this(reason, isTransient, message, cause, Set.of(), null);
   }
 
   private StoreFailure(
@@ -48,14 +53,12 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
       boolean isTransient,
       String message,
       @Nullable Throwable cause,
-      boolean isHalfDone,
-      boolean isAfterFreshGrant,
+      Set<Effect> effects,
       @Nullable String node) {
     super(message, cause);
     this.reason = reason;
     this.isTransient = isTransient;
-    this.isHalfDone = isHalfDone;
-    this.isAfterFreshGrant = isAfterFreshGrant;
+    this.effects = effects;
     this.node = node;
   }
 
@@ -69,7 +72,8 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a failure for which {@link #isUnknownReply} is true
    */
   public static StoreFailure unknownReply(String message, @Nullable Throwable cause) {
-    return new StoreFailure(Reason.SERVER_STATE, false, message, cause, true, false, null);
+    return new StoreFailure(
+        Reason.SERVER_STATE, false, message, cause, Set.of(Effect.HALF_DONE), null);
   }
 
   /**
@@ -78,7 +82,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return {@code true} for a permanent {@code SERVER_STATE} failure that is in doubt
    */
   public boolean isUnknownReply() {
-    return reason == Reason.SERVER_STATE && !isTransient && isHalfDone;
+    return reason == Reason.SERVER_STATE && !isTransient && effects.contains(Effect.HALF_DONE);
   }
 
   /**
@@ -111,7 +115,8 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   public boolean isInDoubt() {
     return switch (reason) {
       case TIMEOUT, UNKNOWN_OUTCOME, NOT_REPLICATED -> true;
-      case UNAVAILABLE, SERVER_STATE, NOT_DURABLE, PERMISSION, MISUSE -> isHalfDone;
+      case UNAVAILABLE, SERVER_STATE, NOT_DURABLE, PERMISSION, MISUSE ->
+          effects.contains(Effect.HALF_DONE);
     };
   }
 
@@ -122,8 +127,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a copy with the same reason that is in doubt
    */
   public StoreFailure halfDone() {
-    return new StoreFailure(
-        reason, isTransient, "" + getMessage(), getCause(), true, isAfterFreshGrant, node);
+    return copy(node, Effect.HALF_DONE);
   }
 
   /**
@@ -133,7 +137,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a copy with the same reason that is in doubt
    */
   public StoreFailure afterFreshGrant() {
-    return new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), true, true, node);
+    return copy(node, Effect.HALF_DONE, Effect.FRESH_GRANT);
   }
 
   /**
@@ -142,7 +146,26 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return {@code true} for a failure created by {@link #afterFreshGrant}
    */
   public boolean isAfterFreshGrant() {
-    return isAfterFreshGrant;
+    return effects.contains(Effect.FRESH_GRANT);
+  }
+
+  /**
+   * Marks the failure of a transfer whose previous holder did not hold the keys, and whose
+   * acquisition has then failed. The locker reports that holder's loss.
+   *
+   * @return a copy with the same reason
+   */
+  public StoreFailure afterRefusedRelease() {
+    return copy(node, Effect.REFUSED_RELEASE);
+  }
+
+  /**
+   * Returns whether the previous holder of the failed transfer is known to have lost its keys.
+   *
+   * @return {@code true} for a failure created by {@link #afterRefusedRelease}
+   */
+  public boolean isAfterRefusedRelease() {
+    return effects.contains(Effect.REFUSED_RELEASE);
   }
 
   /**
@@ -159,8 +182,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
     }
     return reason.withholdsGrants()
         ? halfDone()
-        : new StoreFailure(
-            Reason.UNKNOWN_OUTCOME, true, "" + getMessage(), this, false, false, node);
+        : new StoreFailure(Reason.UNKNOWN_OUTCOME, true, "" + getMessage(), this, effects, node);
   }
 
   /**
@@ -170,15 +192,13 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a copy with that {@link #node}
    */
   public StoreFailure withNode(String node) {
+    return copy(requireNonNull(node, "node"));
+  }
+
+  private StoreFailure copy(@Nullable String newNode, Effect... added) {
+    Set<Effect> all = Set.copyOf(Stream.concat(effects.stream(), Stream.of(added)).toList());
     StoreFailure copy =
-        new StoreFailure(
-            reason,
-            isTransient,
-            "" + getMessage(),
-            getCause(),
-            isHalfDone,
-            isAfterFreshGrant,
-            requireNonNull(node, "node"));
+        new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), all, newNode);
     Stream.of(getSuppressed()).forEach(copy::addSuppressed);
     return copy;
   }

@@ -19,6 +19,8 @@ public record Transfer(boolean released, Grant grant) {
             acquisition
                 .get()
                 .map(grant -> new Transfer(released, grant))
-                .onErrorMap(StoreFailure.class, failure -> released ? failure.inDoubt() : failure));
+                .onErrorMap(
+                    StoreFailure.class,
+                    failure -> released ? failure.inDoubt() : failure.afterRefusedRelease()));
   }
 }

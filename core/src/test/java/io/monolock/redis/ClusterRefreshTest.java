@@ -46,7 +46,9 @@ class ClusterRefreshTest {
         .flatMap(primary -> cluster.replicasOf(primary).stream())
         .toList()
         .forEach(replica -> replica.server().pause());
-    RedisLockStore store = lockers.store(RedisLockStore.create(lockers.client(cluster)));
+    RedisLockStore store =
+        lockers.store(
+            RedisLockStore.builder(lockers.client(cluster)).replicas(0, Duration.ZERO).build());
 
     assertThat(acquire(store, "job").toFuture()).succeedsWithin(PROMPTLY);
   }

@@ -145,8 +145,8 @@ class ConnectionLossTest extends RedisStoreTestBase {
 
     server.restart();
     long before = connectionsSoFar();
-    assertThat(acquire(store, A, ALICE)).isInstanceOf(Granted.class);
-    assertThat(server.commandAsLong("DBSIZE")).isEqualTo(1);
+    assertThat(result(store.extend(A, ALICE, LONG))).isFalse();
+    assertThat(server.commandAsLong("DBSIZE")).isZero();
     assertThat(connectionsSoFar()).isEqualTo(before + 1);
   }
 

@@ -50,15 +50,7 @@ class DefaultReplicationTest {
   @RegisterExtension final Lockers lockers = new Lockers();
 
   private ReplicaPair pair() {
-    ReplicaPair pair = lockers.closing(ReplicaPair.start());
-    awaitReplicas(pair.primary(), 1);
-    return pair;
-  }
-
-  /** A replica that has just synchronized may not have acknowledged anything yet. */
-  private static void awaitReplicas(RedisServer primary, int number) {
-    primary.command("SET", "{key}:synchronized", "1");
-    await().atMost(LIMIT).until(() -> primary.commandAsLong("WAIT", "" + number, "100") >= number);
+    return lockers.closing(ReplicaPair.start());
   }
 
   private static LockStoreException refusal(Mono<?> call) {
@@ -153,7 +145,7 @@ class DefaultReplicationTest {
     ReactiveLocker locker = lockers.on(pair.primary().uri());
     get(locker.withLock("warm", OPTIONS, Mono.empty()));
     pair.mendReplication();
-    awaitReplicas(pair.primary(), 1);
+    pair.primary().awaitReplicas(1);
     CommandRecorder recorder = lockers.closing(CommandRecorder.of(pair.primary()));
     await()
         .atMost(LIMIT)
@@ -196,7 +188,6 @@ class DefaultReplicationTest {
   void lastReplicaStopsCountingOnceTheClusterFlagsIt() {
     RedisCluster cluster = lockers.closing(RedisCluster.start());
     ServerNode primary = cluster.ownerOf("key");
-    awaitReplicas(primary.server(), 1);
     ReactiveLocker locker = lockers.on(cluster);
     get(locker.withLock("key", OPTIONS, Mono.empty()));
 
@@ -210,7 +201,7 @@ class DefaultReplicationTest {
   @Test
   void lastReplicaStopsCountingOnceTheSentinelsFlagIt() {
     RedisSentinels sentinels = lockers.closing(RedisSentinels.start());
-    awaitReplicas(sentinels.master().server(), 2);
+    sentinels.master().server().awaitReplicas(2);
     ReactiveLocker locker = lockers.on(sentinels.uri());
     get(locker.withLock("key", OPTIONS, Mono.empty()));
 
@@ -224,7 +215,7 @@ class DefaultReplicationTest {
   @Test
   void plannedSentinelFailoverGrantsNoKeyTwice() {
     RedisSentinels sentinels = lockers.closing(RedisSentinels.start());
-    awaitReplicas(sentinels.master().server(), 2);
+    sentinels.master().server().awaitReplicas(2);
     ReactiveLocker locker = lockers.on(sentinels.uri());
     List<String> granted = new CopyOnWriteArrayList<>();
     Disposable load =
@@ -246,6 +237,42 @@ class DefaultReplicationTest {
     load.dispose();
 
     assertThat(granted).allMatch(key -> next.commandAsLong("EXISTS", key) == 1);
+  }
+
+  @Test
+  void storeThatConnectsDuringSentinelFailoverGrantsNothingOnFormerPrimary() {
+    RedisSentinels sentinels = lockers.closing(RedisSentinels.start());
+    ServerNode leader = sentinels.sentinels().get(0);
+    RedisServer former = sentinels.master().server();
+    former.awaitReplicas(2);
+    // The failover stays in progress, because the Sentinel cannot promote these replicas.
+    for (ServerNode replica : sentinels.replicas()) {
+      String sentinelUser = "" + replica.server().command("ACL", "WHOAMI");
+      replica.server().command("ACL", "SETUSER", sentinelUser, "-slaveof", "-replicaof");
+    }
+    leader.server().command("SENTINEL", "SET", sentinels.masterName(), "failover-timeout", "60000");
+    leader.server().command("SENTINEL", "FAILOVER", sentinels.masterName());
+
+    assertThat(refusal(lockers.on(sentinels.uri()).tryAcquire("key", OPTIONS)))
+        .hasMessageContaining("2 of 3 replicas");
+  }
+
+  @Test
+  void timeLimitThatEndsTheWaitForReplicasIsNoOutage() {
+    ReplicaPair pair = pair();
+    ReactiveLocker locker =
+        lockers.over(builder(pair.primary()).replicaTimeout(LIMIT).build(), LIMIT);
+    get(locker.withLock("warm", OPTIONS, Mono.empty()));
+    pair.replica().pause();
+    Duration limit = Duration.ofSeconds(1);
+
+    assertThat(refusal(locker.acquire("one", OPTIONS.waitAtMost(limit))).reason())
+        .isEqualTo(Reason.NOT_REPLICATED);
+    assertThat(
+            refusal(locker.acquire("two", OPTIONS.ttl(limit).waitAtMost(limit.multipliedBy(2))))
+                .reason())
+        .isEqualTo(Reason.NOT_REPLICATED);
+    pair.replica().resume();
   }
 
   @Test

@@ -112,6 +112,11 @@ class IdleConnectionTest {
       sentinel.proxy().forgetConnections(reset);
     }
     group.master().proxy().forgetConnections(reset);
+    // So do the replicas, without which no grant would count.
+    group
+        .replicas()
+        .forEach(replica -> replica.server().command("CLIENT", "KILL", "TYPE", "master"));
+    group.master().server().awaitReplicas(2);
 
     assertThat(get(locker.tryWithLock("job", OPTIONS, Mono.just("ran")))).isEqualTo("ran");
   }

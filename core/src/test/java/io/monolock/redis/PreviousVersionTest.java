@@ -209,8 +209,8 @@ class PreviousVersionTest extends RedisStoreTestBase {
   @ParameterizedTest
   @ValueSource(
       strings = {"plain", "fenced", "shared", "fair", "woken", "operator", "app", "cluster"})
-  void onlyListingNeedsAnAdditionalPermission(String name) {
-    assertThat(DocumentedUser.named(name).line().replace(" +scan", ""))
+  void onlyListingAndChecksOfGrantsNeedAdditionalPermissions(String name) {
+    assertThat(DocumentedUser.named(name).line().replace(" +scan", "").replace(" +info +wait", ""))
         .isEqualTo(PreviousVersion.user(name).line());
   }
 }

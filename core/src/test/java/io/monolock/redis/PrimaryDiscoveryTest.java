@@ -40,6 +40,10 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
     otherServer.close();
   }
 
+  private RedisLockStore storeThatAwaitsNoReplica(List<RedisURI> uris) {
+    return closedAfterTest(RedisLockStore.builder(client, uris).replicas(0, LONG).build());
+  }
+
   private RedisLockStore storeOnBoth() {
     return closedAfterTest(RedisLockStore.create(client, both()));
   }
@@ -81,9 +85,7 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
   void hangingServerDoesNotPreventDiscovery() {
     otherServer.command("REPLICAOF", pair.primary().host(), "" + pair.primary().port());
     otherServer.pause();
-    RedisLockStore store =
-        closedAfterTest(
-            RedisLockStore.create(client, List.of(uri(otherServer), uri(pair.primary()))));
+    RedisLockStore store = storeThatAwaitsNoReplica(List.of(uri(otherServer), uri(pair.primary())));
 
     assertThat(acquire(store, A, ALICE)).isInstanceOf(Granted.class);
   }
@@ -131,7 +133,7 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
 
   @Test
   void unreplicatedLockIsLostAfterFailover() {
-    RedisLockStore store = storeOnBoth();
+    RedisLockStore store = storeThatAwaitsNoReplica(both());
     acquire(store, B, ALICE);
     pair.awaitInSync();
     pair.cutReplication();
@@ -281,7 +283,7 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
 
   @Test
   void discoveryConnectionsAreClosed() {
-    RedisLockStore store = storeOnBoth();
+    RedisLockStore store = storeThatAwaitsNoReplica(both());
     acquire(store, A, ALICE);
 
     // After 20 seconds, a PING would replace the last command of a leaked connection.

@@ -404,8 +404,9 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     assertThat(result(view.acquire(key(0), ALICE, "", LONG, false))).isInstanceOf(Granted.class);
     await().until(() -> result(store.health()).wakeUps().orElse(false));
     for (int i = 0; i < 80; i++) {
-      pair.primary().command("DEL", "key:0");
+      assertThat(result(view.acquire(key(0), BOB, "", LONG, false))).isInstanceOf(Busy.class);
       int before = wakeUps.get();
+      pair.primary().command("DEL", "key:0");
       assertThat(result(view.acquire(key(0), ALICE, "", LONG, false))).isInstanceOf(Granted.class);
       await()
           .pollDelay(Duration.ZERO)

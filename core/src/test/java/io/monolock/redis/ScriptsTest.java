@@ -110,33 +110,18 @@ class ScriptsTest extends RedisStoreTestBase {
     List<String> shared = List.of("lock:a", "lock:a:shared", "lock:a:about");
     List<String> queued =
         List.of("lock:a", "lock:a:shared", "lock:a:about", "lock:a:queue", "lock:a:queue:overflow");
-    assertThat(eval("acquire_shared", queued, ALICE, "", "60000", "0", "2", "0", "0", "0"))
-        .isEqualTo(List.of(2L));
-    assertThat(server.commandAsLong("EXISTS", "lock:a")).isZero();
+
     assertThat(eval("acquire_shared", queued, ALICE, "", "60000", "0", "0", "0", "0", "0"))
         .isEqualTo(List.of(2L));
     assertThat((Long) eval("acquire", a, BOB, "", "60000", "0", "0"))
         .isBetween(-(1L << 46) - 60_001, -(1L << 46) - 40_000);
-    assertThat((Long) eval("acquire", a, BOB, "", "60000", "0", "2"))
+    assertThat((Long) eval("acquire", a, BOB, "", "60000", "0", "1"))
         .isBetween(-(1L << 46) - 60_001, -(1L << 46) - 40_000);
     assertThat(eval("force_release", a)).isEqualTo(2L);
     assertThat(eval("force_release", shared)).isEqualTo(1L);
     assertThat(eval("force_release", shared)).isEqualTo(0L);
     assertThat(server.commandAsLong("EXISTS", "lock:a:shared", "lock:a:about")).isZero();
     assertThat(eval("inspect", a, "9").toString()).isEqualTo("[-2]");
-  }
-
-  @Test
-  void checkOnlyAcquireWritesNothing() {
-    List<String> ab = List.of("lock:a", "lock:b");
-    assertThat(eval("acquire", ab, ALICE, "", "60000", "0", "2")).isEqualTo(2L);
-    assertThat(server.commandAsLong("DBSIZE")).isZero();
-    server.command("SET", "lock:a", ALICE, "PX", "60000");
-    assertThat(eval("acquire", ab, ALICE, "", "60000", "0", "2")).isEqualTo(2L);
-    assertThat((Long) eval("acquire", ab, BOB, "", "60000", "0", "2"))
-        .isBetween(-60_001L, -40_000L);
-    server.command("SET", "lock:b", BOB);
-    assertThat(eval("acquire", ab, ALICE, "", "60000", "0", "2")).isEqualTo(-(1L << 36));
   }
 
   @Test

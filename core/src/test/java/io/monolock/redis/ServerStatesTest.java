@@ -69,8 +69,7 @@ class ServerStatesTest extends RedisStoreTestBase {
   void replicaFailsEveryCallInsteadOfReportingKeyState() {
     try (RedisServer replica = RedisServer.start()) {
       replica.command("REPLICAOF", server.host(), "" + server.port());
-      await()
-          .until(() -> replica.commandAsString("INFO", "replication").contains("link_status:up"));
+      server.awaitReplicas(1);
       for (var keys : List.of(A, AB)) {
         assertEachCallIsRefusedBy(replica, keys);
         acquire(store, keys, BOB);

@@ -22,6 +22,8 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
@@ -86,8 +88,9 @@ class WithheldGrantsTest {
     await().atMost(LIMIT).until(() -> server.commandAsLong("EXISTS", "other") == 0);
   }
 
-  @Test
-  void holderLearnsOfEvictionAndItsWaiterIsServedOnceThePolicyIsCorrected() {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void holderLearnsOfEvictionAndItsWaiterIsServedOnceThePolicyIsCorrected(boolean isKnown) {
     allowEvictions();
     ReactiveLocker locker = lockers.on(server.uri());
     LockOptions fenced = OPTIONS.fenced(true);
@@ -105,7 +108,9 @@ class WithheldGrantsTest {
                 locker.activity().stream()
                     .anyMatch(any -> any.state() == LockActivity.State.WAITING));
     evict();
-    assertWithheld(locker.tryAcquire("other", OPTIONS), "evicting");
+    if (isKnown) {
+      assertWithheld(locker.tryAcquire("other", OPTIONS), "evicting");
+    }
 
     work.tryEmitValue("done");
 

@@ -52,10 +52,7 @@ final class Bench implements AutoCloseable {
     replicas.add(replica);
     server.configure("repl-diskless-sync-delay", "0");
     replica.command("REPLICAOF", server.host(), "" + server.port());
-    while (!String.valueOf(server.commandAsString("INFO", "replication"))
-        .contains("state=online")) {
-      pause(Duration.ofMillis(10));
-    }
+    server.awaitReplicas(1);
     return replica;
   }
 

@@ -258,9 +258,10 @@ final class Attempt extends LeaseCommand<Grant> {
 
   @Override
   protected Mono<Grant> call() {
-    if (source != null) {
-      return transferFrom(source);
-    }
+    return source == null ? acquire() : transferFrom(source);
+  }
+
+  private Mono<Grant> acquire() {
     String token = lease().token();
     LockOptions options = options();
     if (parked) {
@@ -279,17 +280,39 @@ final class Attempt extends LeaseCommand<Grant> {
     return new DirectMono<>(
         subscriber -> {
           try {
-            transfer(release.lease().token())
-                .single()
-                .doOnNext(transfer -> release.onNext(transfer.released()))
-                .doOnError(release::onError)
-                .map(Transfer::grant)
+            (store.areReplicasLagging(keys()) ? inTwoCalls(release) : inOneCall(release))
                 .subscribe(subscriber);
           } catch (Throwable e) {
             release.onError(e);
             throw e;
           }
         });
+  }
+
+  private Mono<Grant> inOneCall(LeaseCommand<Boolean> release) {
+    return transfer(release.lease().token())
+        .single()
+        .doOnNext(transfer -> release.onNext(transfer.released()))
+        .doOnError(error -> onTransferFailed(release, error))
+        .map(Transfer::grant);
+  }
+
+  /** The previous holder then need not wait for the replicas to confirm the grant. */
+  private Mono<Grant> inTwoCalls(LeaseCommand<Boolean> release) {
+    return store
+        .release(keys(), release.lease().token(), Duration.ZERO)
+        .single()
+        .doOnNext(release::onNext)
+        .doOnError(release::onError)
+        .then(Mono.defer(this::acquire));
+  }
+
+  private static void onTransferFailed(LeaseCommand<Boolean> release, Throwable error) {
+    if (error instanceof StoreFailure failure && failure.isAfterRefusedRelease()) {
+      release.onNext(false);
+    } else {
+      release.onError(error);
+    }
   }
 
   private Mono<Transfer> transfer(String from) {

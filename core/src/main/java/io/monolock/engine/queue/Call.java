@@ -8,6 +8,7 @@ import io.monolock.LockActivity;
 import io.monolock.LockMode;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.multikey.PartSequence;
@@ -18,6 +19,7 @@ import io.monolock.engine.runtime.Nanos;
 import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Executor;
@@ -350,9 +352,18 @@ final class Call implements Subscription, PartSequence.Caller {
       subscriber.onComplete();
     } else if (error instanceof LockNotAcquiredException timeout) {
       subscriber.onError(explain(timeout));
+    } else if (error instanceof LockStoreException failure && isHeldUpByReplicas(failure)) {
+      subscriber.onError(Failures.replicasLag(keys(), failure));
     } else {
       subscriber.onError(error);
     }
+  }
+
+  /** A time limit that ends the wait for replicas must not look like an outage. */
+  private boolean isHeldUpByReplicas(LockStoreException failure) {
+    return failure.reason() == StoreProblem.Reason.UNKNOWN_OUTCOME
+        && failure.isTransient()
+        && acquisition.parts().stream().anyMatch(store::areReplicasLagging);
   }
 
   /**

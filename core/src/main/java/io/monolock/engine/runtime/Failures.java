@@ -81,6 +81,16 @@ public final class Failures {
         null);
   }
 
+  /** Returns the error of an acquisition that a time limit has ended while replicas lag. */
+  public static LockStoreException replicasLag(LockKeys keys, LockStoreException timeout) {
+    return new LockStoreException(
+        keys.asSet(),
+        StoreProblem.Reason.NOT_REPLICATED,
+        true,
+        "could not lock " + keys + ": the replicas did not confirm it in time; check replication",
+        timeout);
+  }
+
   public static StoreFailure expiredBeforeDelivery() {
     return new StoreFailure(
         StoreProblem.Reason.UNKNOWN_OUTCOME,

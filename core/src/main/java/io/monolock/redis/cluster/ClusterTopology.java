@@ -147,11 +147,18 @@ public final class ClusterTopology implements Topology {
 
   @Override
   public Mono<StoreHealth> health() {
-    return owners().flatMap(node -> node.health("cluster")).reduce(ClusterTopology::combine);
+    return Commands.merge(owners().map(node -> node.health("cluster")))
+        .reduce(ClusterTopology::combine);
   }
 
   private static StoreHealth combine(StoreHealth one, StoreHealth other) {
     return one.wakeUps().orElse(true) && other.wakeUps().isPresent() ? other : one;
+  }
+
+  @Override
+  public boolean areReplicasLagging(String key) {
+    ClusterMonitor.Primary primary = monitor.owner(HashSlots.of(key));
+    return primary != null && primary.node().areReplicasLagging(key);
   }
 
   @Override

@@ -226,7 +226,10 @@ public final class ScriptSender {
         .flatMap(
             reply ->
                 reply.isNotHeld()
-                    ? acquisition.get().map(grant -> new Transfer(false, grant))
+                    ? acquisition
+                        .get()
+                        .map(grant -> new Transfer(false, grant))
+                        .onErrorMap(StoreFailure.class, StoreFailure::afterRefusedRelease)
                     : Mono.just(new Transfer(true, report(reply, waiter, false).grant(fenced))));
   }
 }

@@ -12,6 +12,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Sends commands that run to completion even if their subscriber cancels. */
@@ -86,6 +87,13 @@ public final class Commands {
         Mono.fromRunnable(() -> onTimeout.accept(limit))
             .then(Mono.error(() -> ErrorMapping.timeout(limit)));
     return uncancellable(call.timeout(SharedTimer.delay(limit), timedOut));
+  }
+
+  /** Merges calls that may fail at once, of which {@code flatMap} would report one as dropped. */
+  public static <T> Flux<T> merge(Flux<Mono<T>> calls) {
+    return calls
+        .flatMap(call -> call.materialize().filter(signal -> !signal.isOnComplete()))
+        .dematerialize();
   }
 
   /** Returns work that carries on if its subscriber cancels. */

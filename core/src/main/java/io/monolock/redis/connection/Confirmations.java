@@ -37,20 +37,22 @@ final class Confirmations {
 
   private final PipelinedConnection connection;
   private final PrimaryWatch watch;
-  private final boolean isOnlyForAttempts;
+
   private final AtomicBoolean isReading = new AtomicBoolean();
 
   // Guarded by this.
   private final List<Check> inFlight = new ArrayList<>();
   private List<Listener> uncovered = new ArrayList<>();
-  private boolean isWaitInFlight;
+  private volatile boolean isWaitInFlight;
+
+  /** Whether the server has answered the attempts before the {@code WAIT} in flight. */
+  private boolean isBlockedByReplicas;
 
   private volatile boolean isRequested;
 
-  Confirmations(PipelinedConnection connection, PrimaryWatch watch, boolean isOnlyForAttempts) {
+  Confirmations(PipelinedConnection connection, PrimaryWatch watch) {
     this.connection = connection;
     this.watch = watch;
-    this.isOnlyForAttempts = isOnlyForAttempts;
   }
 
   /** Returns why no attempt may be sent now, or null. */
@@ -90,6 +92,18 @@ final class Confirmations {
   private void requestCheck() {
     isRequested = true;
     connection.flush();
+  }
+
+  /** Records the reply to an attempt, which shows that the server works. */
+  void onAttemptAnswered() {
+    if (isWaitInFlight) {
+      synchronized (this) {
+        if (isWaitInFlight && !isBlockedByReplicas) {
+          isBlockedByReplicas = true;
+          watch.onBlocked();
+        }
+      }
+    }
   }
 
   /** Decides on a grant that has just arrived. */
@@ -186,13 +200,8 @@ final class Confirmations {
       return watch.policy().checksEvictions(rules) ? watch.readEvictions(connection) : null;
     }
 
-    /** While the replicas are stalled, a held transfer would delay the release that it contains. */
     private CompletableFuture<Long> sendWait() {
-      boolean failsFast = isOnlyForAttempts && watch.policy().isStalled(rules, System.nanoTime());
-      resumeCalls =
-          connection.heldCalls.hold(
-              rules.timeout(),
-              failsFast ? notReplicated("the replicas have stopped confirming writes") : null);
+      resumeCalls = connection.heldCalls.hold(rules.timeout());
       return connection.send(
           redis -> redis.waitForReplication(awaited, rules.timeout().toMillis()));
     }
@@ -242,6 +251,10 @@ final class Confirmations {
       resumeCalls.run();
       synchronized (Confirmations.this) {
         isWaitInFlight = false;
+        if (isBlockedByReplicas) {
+          isBlockedByReplicas = false;
+          watch.onUnblocked();
+        }
       }
       if (isRequested) {
         connection.flush();
@@ -260,20 +273,17 @@ final class Confirmations {
         return;
       }
       StoreFailure outcome =
-          failure != null || received >= required
-              ? failure
-              : notReplicated(
-                  "it had reached %s of %s replicas after %s ms"
-                      .formatted(received, required, rules.timeout().toMillis()));
+          (failure != null || received >= required) ? failure : tooFew(received, required);
       grants.forEach(grant -> grant.accept(outcome));
     }
-  }
 
-  private static StoreFailure notReplicated(String why) {
-    return new StoreFailure(
-        Reason.NOT_REPLICATED,
-        true,
-        "The lock was not granted: " + why + "; check replication",
-        null);
+    private StoreFailure tooFew(int received, int required) {
+      return new StoreFailure(
+          Reason.NOT_REPLICATED,
+          true,
+          "The lock was not granted: it had reached %s of %s replicas after %s ms; check replication"
+              .formatted(received, required, rules.timeout().toMillis()),
+          null);
+    }
   }
 }

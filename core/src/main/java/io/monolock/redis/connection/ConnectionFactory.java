@@ -38,6 +38,11 @@ public interface ConnectionFactory {
     return CompletableFuture.completedFuture(false);
   }
 
+  /** Returns whether a failover away from the primary is in progress. Does not fail. */
+  default CompletionStage<Boolean> isBeingReplaced(PipelinedConnection primary) {
+    return CompletableFuture.completedFuture(false);
+  }
+
   /** Asks the Sentinels or the cluster about a primary whose replicas are silent. */
   default CompletionStage<Verdict> verdictOn(PipelinedConnection primary) {
     return CompletableFuture.completedFuture(Verdict.UNCHALLENGED);

@@ -4,9 +4,7 @@ package io.monolock.redis.connection;
 import io.lettuce.core.RedisException;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.OrderedFuture;
-import io.monolock.store.StoreFailure;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Holds back the calls of a connection that {@code WAIT} blocks. They can then still be cancelled
@@ -42,18 +40,13 @@ final class HeldCalls {
     resumed.expire(before, ErrorMapping.connectionNotReady());
   }
 
-  /**
-   * Starts to hold calls back, until the returned task runs.
-   *
-   * @param failure if not null, calls fail with it instead of waiting
-   */
-  Runnable hold(Duration longest, @Nullable StoreFailure failure) {
+  /** Starts to hold calls back, until the returned task runs. */
+  Runnable hold(Duration longest) {
     OrderedFuture<PipelinedConnection> next = new OrderedFuture<>();
     blockedUntil = System.nanoTime() + longest.toNanos();
-    resumed = failure == null ? next : OrderedFuture.failed(new RoutingFailure(failure));
+    resumed = next;
     return () -> {
       blockedUntil = System.nanoTime();
-      resumed = next;
       if (connection.isOpen()) {
         next.complete(connection);
       } else {

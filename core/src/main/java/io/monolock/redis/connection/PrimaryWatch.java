@@ -7,6 +7,7 @@ import io.monolock.redis.durability.GrantPolicy;
 import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.durability.Observation;
 import io.monolock.redis.durability.Observation.Evictions;
+import io.monolock.redis.durability.Observation.Failover;
 import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.durability.Observation.WaitAccess;
 import io.monolock.redis.durability.Reading;
@@ -24,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -54,19 +56,23 @@ final class PrimaryWatch {
   /** As for a keepalive, which a polled connection does not send. */
   private static final Duration MAX_SILENCE = Duration.ofSeconds(10);
 
+  /** Longer than a nearby replica takes, and shorter than any practical time limit of a caller. */
+  private static final long LAGGING_AFTER = Duration.ofMillis(20).toNanos();
+
   private final ConnectionFactory factory;
   private final Supplier<GrantRules> rules;
   private final Supplier<@Nullable PipelinedConnection> main;
   private final Runnable onReplicas;
+  private final AtomicInteger blockedConnections = new AtomicInteger();
   private final AtomicBoolean isPolling = new AtomicBoolean();
   private final AtomicBoolean isAskingForVerdict = new AtomicBoolean();
 
   private volatile GrantPolicy policy = new GrantPolicy(System.nanoTime()); // written under this
   private @Nullable String warning; // guarded by this
+  private volatile long blockedSince;
   private volatile Future<?> pollTimer = completedFuture(null);
 
-  /** Confined to the thread of {@link SharedTimer}. */
-  private Future<?> poll = completedFuture(null);
+  private volatile Future<?> poll = completedFuture(null);
 
   /**
    * @param main returns the main connection, if it is open
@@ -93,6 +99,29 @@ final class PrimaryWatch {
 
   boolean awaitsReplicas() {
     return policy.awaitedReplicas(rules(), System.nanoTime()) > 0;
+  }
+
+  /** Records that a connection waits only for replicas. */
+  void onBlocked() {
+    if (blockedConnections.get() == 0) {
+      blockedSince = System.nanoTime();
+    }
+    blockedConnections.incrementAndGet();
+  }
+
+  void onUnblocked() {
+    blockedSince = System.nanoTime();
+    blockedConnections.decrementAndGet();
+  }
+
+  boolean areReplicasLagging() {
+    long now = System.nanoTime();
+    return (blockedConnections.get() > 0 && now - blockedSince > LAGGING_AFTER)
+        || policy.isStalled(rules(), now);
+  }
+
+  boolean isPollUnanswered() {
+    return !poll.isDone();
   }
 
   /** Takes a reading with the best command that the server accepts. */
@@ -170,7 +199,14 @@ final class PrimaryWatch {
     }
     CompletableFuture<Void> access =
         policy.needsWaitAccess(rules()) ? readWaitAccess(connection) : completedFuture(null);
-    return access.thenRun(
+    CompletionStage<Void> failover =
+        policy.needsFailoverCheck(rules())
+            ? factory
+                .isBeingReplaced(connection)
+                .thenAccept(is -> observe(connection, new Failover(is)))
+            : completedFuture(null);
+    return access.runAfterBoth(
+        failover,
         () -> {
           if (awaitsReplicas()) {
             onReplicas.run();

@@ -80,19 +80,18 @@ public final class RedisNode implements Topology {
     // Also tracked, because nothing else notifies a waiter of a release after the slot has moved.
     // They are only prepared: the tracking state follows the tracked connection.
     Initializer redirected = opened -> tracking.prepare(opened);
-    this.main = newConnection(plain, false, warning);
-    this.tracked = newConnection(tracking, true, null);
-    this.asking = newConnection(redirected, false, askWarning);
-    this.grants = newConnection(plain, true, rules.get().isStrict() ? warning : null);
-    this.askingGrants = newConnection(redirected, true, askWarning);
+    this.main = newConnection(plain, warning);
+    this.tracked = newConnection(tracking, null);
+    this.asking = newConnection(redirected, askWarning);
+    this.grants = newConnection(plain, rules.get().isStrict() ? warning : null);
+    this.askingGrants = newConnection(redirected, askWarning);
     // A proxy may close these because of BLPOP, which says nothing about the other connections.
     this.parking =
-        new ParkingConnections(
-            () -> new ReconnectingConnection(factory, opened -> readPrimary(opened, true)));
+        new ParkingConnections(() -> new ReconnectingConnection(factory, this::readPrimary));
   }
 
-  private CompletionStage<?> readPrimary(PipelinedConnection opened, boolean isOnlyForAttempts) {
-    opened.confirmGrantsWith(new Confirmations(opened, watch, isOnlyForAttempts));
+  private CompletionStage<?> readPrimary(PipelinedConnection opened) {
+    opened.confirmGrantsWith(new Confirmations(opened, watch));
     return watch.read(opened).done();
   }
 
@@ -108,14 +107,13 @@ public final class RedisNode implements Topology {
   }
 
   private ReconnectingConnection newConnection(
-      Initializer initializer, boolean isOnlyForAttempts, @Nullable ConnectWarning warning) {
+      Initializer initializer, @Nullable ConnectWarning warning) {
     return new ReconnectingConnection(
         factory,
         new Initializer() {
           @Override
           public CompletionStage<?> prepare(PipelinedConnection connection) {
-            return readPrimary(connection, isOnlyForAttempts)
-                .thenCompose(any -> initializer.prepare(connection));
+            return readPrimary(connection).thenCompose(any -> initializer.prepare(connection));
           }
 
           @Override
@@ -151,6 +149,9 @@ public final class RedisNode implements Topology {
             // A firewall that dropped one idle connection has probably dropped the others,
             // and the retry of the failed call must not run into one of them.
             all().forEach(other -> other.retireIfIdleSince(silentSince));
+            if (watch.isPollUnanswered()) {
+              main.retire(); // The poll keeps it from being idle.
+            }
           }
         },
         warning);
@@ -228,6 +229,11 @@ public final class RedisNode implements Topology {
   }
 
   @Override
+  public boolean areReplicasLagging(String key) {
+    return watch.areReplicasLagging();
+  }
+
+  @Override
   public Mono<Void> warmUp() {
     return Commands.whenReady(main)
         .filter(ready -> watch.awaitsReplicas())
@@ -269,7 +275,8 @@ public final class RedisNode implements Topology {
   public Mono<StoreHealth> health(String topology) {
     return Flux.just(main, tracked, grants)
         .filter(each -> each == main || each.usable() != null)
-        .flatMap(Commands::ping)
+        .map(Commands::ping)
+        .as(Commands::merge)
         .then(
             Mono.fromSupplier(
                 () -> new StoreHealth(topology, Optional.ofNullable(tracking.isActive()))));

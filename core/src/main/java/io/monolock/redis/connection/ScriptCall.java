@@ -231,7 +231,12 @@ public final class ScriptCall<T> extends Mono<T> {
         return;
       }
       Confirmations confirmations = connection.confirmations();
-      if (confirmations != null && call.isGrant != null && call.isGrant.test(reply)) {
+      if (confirmations == null || call.isGrant == null) {
+        emit(reply, null);
+        return;
+      }
+      confirmations.onAttemptAnswered();
+      if (call.isGrant.test(reply)) {
         confirmations.confirm(unconfirmed -> emit(reply, unconfirmed));
       } else {
         emit(reply, null);

@@ -38,6 +38,9 @@ public interface Topology {
   /** Returns the connections for parked attempts to a key's server, or null if it is unknown. */
   @Nullable ParkingConnections parking(String key);
 
+  /** See {@code LockStore.areReplicasLagging}. */
+  boolean areReplicasLagging(String key);
+
   /** Opens the connections that calls need first. */
   Mono<Void> warmUp();
 

@@ -27,6 +27,8 @@ final class AwaitedReplicas {
   /** 30 s, less the time that it takes to notice the silence. */
   private static final long LAST_GRACE_SECONDS = 27;
 
+  private static final long LAST_GRACE = Duration.ofSeconds(LAST_GRACE_SECONDS).toNanos();
+
   /** A replica reports once a second, and the lag is rounded. */
   private static final long MAX_HEALTHY_LAG = 2;
 
@@ -42,7 +44,7 @@ final class AwaitedReplicas {
    *
    * @param hasFailedWait whether a {@code WAIT} has shown it, which a reading cannot refute
    */
-  private record Shortfall(long since, long seenAt, boolean hasFailedWait) {}
+  private record Shortfall(long since, long seenAt, int available, boolean hasFailedWait) {}
 
   private List<Replica> online = List.of();
   private int required;
@@ -54,6 +56,10 @@ final class AwaitedReplicas {
   private long nextTrialAt;
   private @Nullable Shortfall shortfall;
   private Verdict verdict = Verdict.DOUBTED;
+  private boolean isFailoverChecked;
+
+  /** The start of an earlier shortfall that no confirmed grant has followed. */
+  private @Nullable Long unconfirmedSince;
 
   /** Starts with the replicas that a store which had been running would still require. */
   AwaitedReplicas(List<Replica> first, long now) {
@@ -76,11 +82,14 @@ final class AwaitedReplicas {
     nextTrialAt = other.nextTrialAt;
     shortfall = other.shortfall;
     verdict = other.verdict;
+    isFailoverChecked = other.isFailoverChecked;
+    unconfirmedSince = other.unconfirmedSince;
   }
 
   void onReading(List<Replica> replicas, long now) {
     disappearedAt = replicas.size() < online.size() ? now : disappearedAt;
     online = replicas;
+    endLapsedShortfall(now);
     int healthy = acknowledging(MAX_HEALTHY_LAG);
     if (healthy <= required) {
       hasSlowReplica = false;
@@ -99,6 +108,7 @@ final class AwaitedReplicas {
   }
 
   void onAcknowledged(Acknowledgements reply, long now) {
+    endLapsedShortfall(now);
     int received = reply.received();
     if (received < Math.min(reply.awaited(), required)) {
       onShortfall(received, true, now);
@@ -116,8 +126,38 @@ final class AwaitedReplicas {
     verdict = latest;
   }
 
+  /** The promoted replica may have left before the first reading, so it counts as one more. */
+  void onFailoverChecked(boolean isInProgress, long now) {
+    if (isInProgress && !isFailoverChecked) {
+      require(required + 1);
+      disappearedAt = now;
+    }
+    isFailoverChecked = true;
+  }
+
+  /**
+   * If calls are further apart than the grace period, each failed {@code WAIT} starts over.
+   * Replicas that look healthy after two of those in a row are too slow.
+   */
+  private void endLapsedShortfall(long now) {
+    Shortfall lapsed = shortfall;
+    if (lapsed == null || isShort(now)) {
+      return;
+    }
+    shortfall = null;
+    if (!lapsed.hasFailedWait || acknowledging(MAX_HEALTHY_LAG) < required) {
+      return;
+    }
+    if (unconfirmedSince == null) {
+      unconfirmedSince = lapsed.since;
+    } else {
+      reduceTo(Math.max(lapsed.available, now - unconfirmedSince >= LAST_GRACE ? 0 : 1), now);
+    }
+  }
+
   private void require(int number) {
     required = number;
+    unconfirmedSince = null;
     shortfall = null;
   }
 
@@ -130,8 +170,8 @@ final class AwaitedReplicas {
     Shortfall earlier = shortfallAt(now);
     long since = earlier == null ? now : earlier.since;
     verdict = earlier == null ? Verdict.DOUBTED : verdict;
-    shortfall = new Shortfall(since, now, isFailedWait || isStalled(now));
-    if (now - since >= Duration.ofSeconds(LAST_GRACE_SECONDS).toNanos()) {
+    shortfall = new Shortfall(since, now, available, isFailedWait || isStalled(now));
+    if (now - since >= LAST_GRACE) {
       reduceTo(available, now);
     } else if (now - since >= GRACE && now - disappearedAt >= GRACE) {
       boolean isLastExcused =
@@ -178,6 +218,10 @@ final class AwaitedReplicas {
   /** Returns how many replicas an administrator would expect to be required. */
   int expected(long now) {
     return Math.max(acknowledging(Long.MAX_VALUE), now - missedUntil < 0 ? missed : 0);
+  }
+
+  boolean isFailoverChecked() {
+    return isFailoverChecked;
   }
 
   boolean exist() {

@@ -4,6 +4,7 @@ package io.monolock.redis.durability;
 import io.monolock.redis.durability.Observation.Acknowledgements;
 import io.monolock.redis.durability.Observation.ConnectFailed;
 import io.monolock.redis.durability.Observation.Evictions;
+import io.monolock.redis.durability.Observation.Failover;
 import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.durability.Observation.WaitAccess;
 import io.monolock.redis.durability.Reading.Source;
@@ -74,6 +75,8 @@ public final class GrantPolicy {
       next.replicas.onAcknowledged(reply, now);
     } else if (observation instanceof Verdict verdict) {
       next.replicas.onVerdict(verdict);
+    } else if (observation instanceof Failover failover) {
+      next.replicas.onFailoverChecked(failover.isInProgress(), now);
     } else if (observation instanceof WaitAccess access) {
       next.waitAccess = access;
     } else if (observation instanceof ConnectFailed) {
@@ -226,6 +229,10 @@ public final class GrantPolicy {
     return (waitAccess == WaitAccess.UNKNOWN || waitAccess == WaitAccess.DENIED)
         && reading.isPrimary()
         && (rules.isStrict() || (rules.isAutomatic() && replicas.exist()));
+  }
+
+  public boolean needsFailoverCheck(GrantRules rules) {
+    return followsReplicas(rules) && reading.isPrimary() && !replicas.isFailoverChecked();
   }
 
   public boolean needsVerdict(GrantRules rules, long now) {

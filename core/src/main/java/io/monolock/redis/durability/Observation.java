@@ -8,6 +8,7 @@ public sealed interface Observation
         Observation.Acknowledgements,
         Observation.WaitAccess,
         Observation.Verdict,
+        Observation.Failover,
         Observation.ConnectFailed {
 
   /** The number of keys that the server has evicted since it started. */
@@ -44,6 +45,9 @@ public sealed interface Observation
     /** They also flag all its replicas as failed. */
     REPLICAS_FAILED
   }
+
+  /** Whether the primary was being replaced when it was first read. */
+  record Failover(boolean isInProgress) implements Observation {}
 
   /** A connection could not be opened. */
   record ConnectFailed() implements Observation {}

@@ -8,14 +8,12 @@ import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.MonitorClient;
 import io.monolock.redis.connection.PipelinedConnection;
-import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.primary.policy.Endpoint;
 import io.monolock.redis.primary.policy.Observation;
 import io.monolock.redis.support.Address;
 import io.monolock.redis.support.SharedTimer;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,8 +31,8 @@ import reactor.core.publisher.Mono;
  * the policy asks for. Confined to the thread of {@code SharedTimer}.
  */
 final class Monitors {
-  /** A silent Sentinel must not make the verdicts of the others outdated. */
-  private static final Duration VERDICT_TIMEOUT = Duration.ofMillis(500);
+  /** A silent Sentinel must not hold up the answers of the others. */
+  private static final Duration VIEW_TIMEOUT = Duration.ofMillis(500);
 
   private final Servers servers;
   private final MonitorClient client;
@@ -72,13 +70,12 @@ final class Monitors {
     return sentinel;
   }
 
-  /** Returns the best verdict on a primary that a majority of the listed Sentinels supports. */
-  CompletableFuture<Verdict> verdictOn(Address primary) {
-    Mono<Verdict> late = SharedTimer.delay(VERDICT_TIMEOUT).thenReturn(Verdict.DOUBTED);
+  /** Returns what each listed Sentinel says about a primary. */
+  CompletableFuture<List<SentinelView>> viewsOf(Address primary) {
+    Mono<SentinelView> late = SharedTimer.delay(VIEW_TIMEOUT).thenReturn(SentinelView.SILENT);
     return Flux.fromIterable(sentinels)
-        .flatMap(sentinel -> sentinel.verdictOn(primary).or(late))
-        .sort(Comparator.reverseOrder())
-        .elementAt(sentinels.size() / 2)
+        .flatMap(sentinel -> sentinel.viewOf(primary).or(late))
+        .collectList()
         .toFuture()
         .thenApply(Objects::requireNonNull);
   }

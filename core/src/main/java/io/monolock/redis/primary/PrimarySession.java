@@ -6,7 +6,6 @@ import io.lettuce.core.RedisException;
 import io.monolock.redis.connection.ConnectionFactory.Attempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.PipelinedConnection;
-import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.primary.policy.Decision;
 import io.monolock.redis.primary.policy.Endpoint;
 import io.monolock.redis.primary.policy.Observation;
@@ -140,10 +139,10 @@ final class PrimarySession implements PrimaryTracker.Listener {
   }
 
   /** Asks the Sentinels about the chosen primary. */
-  CompletableFuture<Verdict> verdict() {
+  CompletableFuture<List<SentinelView>> sentinelViews() {
     return !isStopped() && tracker.policy().decision() instanceof Decision.Use use
-        ? monitors.verdictOn(use.endpoint().name())
-        : CompletableFuture.completedFuture(Verdict.DOUBTED);
+        ? monitors.viewsOf(use.endpoint().name())
+        : CompletableFuture.completedFuture(List.of());
   }
 
   boolean isStopped() {

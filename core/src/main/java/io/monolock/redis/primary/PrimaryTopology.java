@@ -23,6 +23,7 @@ import io.monolock.redis.support.InvalidationListener;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -122,14 +123,29 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
 
   @Override
   public CompletionStage<Verdict> verdictOn(PipelinedConnection primary) {
-    return servers.hasSentinels()
-        ? CompletableFuture.completedFuture(null)
-            .thenComposeAsync(any -> askSentinels(), SharedTimer::execute)
-        : ConnectionFactory.super.verdictOn(primary);
+    if (!servers.hasSentinels()) {
+      return ConnectionFactory.super.verdictOn(primary);
+    }
+    return askSentinels().thenApply(SentinelView::verdictOfMajority);
   }
 
-  private CompletableFuture<Verdict> askSentinels() {
-    return session == null ? CompletableFuture.completedFuture(Verdict.DOUBTED) : session.verdict();
+  /** Only the Sentinel that leads a failover knows of it. */
+  @Override
+  public CompletionStage<Boolean> isBeingReplaced(PipelinedConnection primary) {
+    if (!servers.hasSentinels()) {
+      return ConnectionFactory.super.isBeingReplaced(primary);
+    }
+    return askSentinels().thenApply(views -> views.stream().anyMatch(SentinelView::isReplacing));
+  }
+
+  private CompletionStage<List<SentinelView>> askSentinels() {
+    return CompletableFuture.completedFuture(null)
+        .thenComposeAsync(
+            any ->
+                session == null
+                    ? CompletableFuture.completedFuture(List.<SentinelView>of())
+                    : session.sentinelViews(),
+            SharedTimer::execute);
   }
 
   @Override
@@ -155,6 +171,11 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   @Override
   public ParkingConnections parking(String key) {
     return node.parking(key);
+  }
+
+  @Override
+  public boolean areReplicasLagging(String key) {
+    return node.areReplicasLagging(key);
   }
 
   @Override

@@ -12,7 +12,6 @@ import io.monolock.redis.connection.MonitorClient;
 import io.monolock.redis.connection.MonitorConnection;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.RedisUris;
-import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.primary.policy.Observation;
 import io.monolock.redis.primary.policy.Observation.NoVote;
 import io.monolock.redis.primary.policy.Observation.Vote;
@@ -39,9 +38,6 @@ import reactor.core.publisher.Mono;
  */
 public final class SentinelMonitor implements Monitor {
   private static final Logger LOG = LoggerFactory.getLogger(SentinelMonitor.class);
-
-  /** A Sentinel pings each server at least once a second. */
-  private static final long MAX_PING_AGE_MILLIS = 2_500;
 
   private final int index;
   private final String masterName;
@@ -123,15 +119,15 @@ public final class SentinelMonitor implements Monitor {
   }
 
   /** Asks whether the Sentinel still reaches and names a primary, and flags its replicas. */
-  Mono<Verdict> verdictOn(Address primary) {
+  Mono<SentinelView> viewOf(Address primary) {
     return queries
         .query(
             connection ->
                 details(connection)
                     .thenCombine(
                         send(connection, "REPLICAS").handle((all, e) -> e == null && areDown(all)),
-                        (details, areDown) -> verdict(primary, details, areDown)))
-        .onErrorReturn(Verdict.DOUBTED);
+                        (details, areDown) -> SentinelView.of(primary, details, areDown)))
+        .onErrorReturn(SentinelView.SILENT);
   }
 
   private static boolean areDown(List<Object> replicas) {
@@ -140,20 +136,6 @@ public final class SentinelMonitor implements Monitor {
             replica ->
                 replica instanceof List<?> fields
                     && toMap(fields).getOrDefault("flags", "").contains("s_down"));
-  }
-
-  private static Verdict verdict(
-      Address primary, Map<String, String> details, boolean areReplicasDown) {
-    boolean isUnchallenged =
-        primary.host().equals(details.get("ip"))
-            && Integer.toString(primary.port()).equals(details.get("port"))
-            && "master".equals(details.get("flags"))
-            && Long.parseLong(details.getOrDefault("last-ok-ping-reply", "0"))
-                < MAX_PING_AGE_MILLIS;
-    if (!isUnchallenged) {
-      return Verdict.DOUBTED;
-    }
-    return areReplicasDown ? Verdict.REPLICAS_FAILED : Verdict.UNCHALLENGED;
   }
 
   /** Returns the reply to {@code SENTINEL MASTER}, or nothing if it is not available. */

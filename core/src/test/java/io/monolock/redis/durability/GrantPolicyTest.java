@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.redis.durability.Observation.Acknowledgements;
 import io.monolock.redis.durability.Observation.ConnectFailed;
 import io.monolock.redis.durability.Observation.Evictions;
+import io.monolock.redis.durability.Observation.Failover;
 import io.monolock.redis.durability.Observation.Verdict;
 import io.monolock.redis.durability.Observation.WaitAccess;
 import io.monolock.redis.durability.Reading.Source;
@@ -142,6 +143,7 @@ class GrantPolicyTest {
       case "retry" -> repeat(lastWait, Integer.parseInt(argument));
       case "evicted" -> observe(Evictions.of("# Stats\r\nevicted_keys:" + argument + "\r\n"));
       case "verdict" -> observe(Verdict.valueOf(argument));
+      case "failover" -> observe(new Failover(Boolean.parseBoolean(argument)));
       case "access" -> observe(WaitAccess.valueOf(argument));
       case "connect" -> observe(new ConnectFailed());
       default -> now += Duration.ofMillis(Long.parseLong(words.get(0))).toNanos();

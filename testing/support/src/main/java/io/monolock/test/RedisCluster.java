@@ -172,6 +172,10 @@ public final class RedisCluster implements AutoCloseable {
       nodes.get(PRIMARIES + i).server().command("CLUSTER", "REPLICATE", idOf(nodes.get(i)));
     }
     awaitSettled();
+    for (ServerNode primary : masters()) {
+      primary.server().command("FLUSHDB"); // A write that leaves no key.
+      primary.server().awaitReplicas(1);
+    }
   }
 
   /**

@@ -237,6 +237,24 @@ public final class RedisServer implements AutoCloseable {
   }
 
   /**
+   * Waits until replicas confirm writes, which can be a second after they report their link as up.
+   * A cluster does not replicate the message that this sends, so write something first there.
+   *
+   * @param number how many replicas must confirm
+   * @throws IllegalStateException if they do not within a minute
+   */
+  public void awaitReplicas(int number) {
+    command("PUBLISH", "replicated", "");
+    new StatePoller("The replicas", Duration.ofMinutes(1))
+        .until(
+            "confirming writes",
+            () -> {
+              long confirming = commandAsLong("WAIT", "" + number, "100");
+              return confirming >= number ? List.of() : List.of("only " + confirming + " do");
+            });
+  }
+
+  /**
    * Changes a setting with {@code CONFIG SET} until {@link #restoreSettings()} or a restart. {@link
    * RedisExtension} restores settings before each test.
    *

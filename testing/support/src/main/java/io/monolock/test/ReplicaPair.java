@@ -73,6 +73,7 @@ public final class ReplicaPair implements AutoCloseable {
     ReplicaPair pair = new ReplicaPair(primary, ProxiedServer.start(builder));
     pair.replica.follow(primary);
     pair.awaitInSync();
+    primary.server().awaitReplicas(1);
     return pair;
   }
 
