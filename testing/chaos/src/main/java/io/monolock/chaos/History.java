@@ -81,7 +81,8 @@ final class History {
         handle.notified(),
         handle.schedulingDelay(),
         handle.expectsNotification(),
-        handle.revived());
+        handle.revived(),
+        handle.firstDeadline());
   }
 
   /** Returns the events together with all other events of the same calls. */
