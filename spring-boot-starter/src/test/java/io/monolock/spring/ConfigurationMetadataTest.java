@@ -42,7 +42,8 @@ class ConfigurationMetadataTest {
           "monolock.redis.ssl.enabled",
           "monolock.redis.ssl.bundle",
           "monolock.redis.sentinel.username",
-          "monolock.redis.sentinel.password");
+          "monolock.redis.sentinel.password",
+          "monolock.replicas.count");
 
   private static List<Map<String, Object>> properties() throws IOException {
     return all().stream()
