@@ -8,9 +8,12 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.LockKeys;
+import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.CommandProxy;
@@ -23,7 +26,9 @@ import io.monolock.test.ReplicaPair;
 import io.monolock.test.ServerNode;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -273,6 +278,70 @@ class DefaultReplicationTest {
                 .reason())
         .isEqualTo(Reason.NOT_REPLICATED);
     pair.replica().resume();
+  }
+
+  @Test
+  void lagIsReportedBetweenSlowWaitsButNotForAHungPrimary() {
+    ReplicaPair pair = pair();
+    RedisLockStore store = builder(pair.primary()).replicas(1, Duration.ofSeconds(3)).build();
+    ReactiveLocker locker = lockers.over(store, LIMIT);
+    LockKeys keys = LockKeys.of("key");
+    get(locker.withLock("warm", OPTIONS, Mono.empty()));
+    pair.replica().pause();
+
+    refusal(locker.tryAcquire("key", OPTIONS));
+    assertThat(store.areReplicasLagging(keys)).isTrue();
+
+    await().atMost(LIMIT).until(() -> !store.areReplicasLagging(keys));
+    pair.primary().command("SCRIPT", "FLUSH");
+    pair.primary().command("SET", "unreplicated", "1");
+    Disposable attempt = locker.tryAcquire("key", OPTIONS).onErrorComplete().subscribe();
+    await().atMost(LIMIT).until(() -> store.areReplicasLagging(keys));
+    pair.primary().pause();
+    await().atMost(LIMIT).until(() -> !store.areReplicasLagging(keys));
+
+    assertThat(attempt.isDisposed()).isFalse();
+    pair.primary().resume();
+    pair.replica().resume();
+  }
+
+  @Test
+  void transferReportsALossAfterOneFailedWait() {
+    ReplicaPair pair = pair();
+    RedisLockStore store = lockers.store(builder(pair.primary()).build());
+    LockKeys keys = LockKeys.of("key");
+    Duration ttl = Duration.ofHours(1);
+    get(store.warmUp());
+    get(store.acquire(keys, TOKEN, "", ttl, true));
+    pair.replica().pause();
+    // An unconfirmed write on the connection for grants, so that its next WAIT fails too.
+    get(store.acquire(LockKeys.of("other"), TOKEN, "", ttl, true).onErrorComplete());
+    pair.primary().command("DEL", "key");
+
+    assertThatExceptionOfType(StoreFailure.class)
+        .isThrownBy(
+            () -> get(store.transfer(keys, TOKEN, TOKEN.toLowerCase(Locale.ROOT), "", ttl, true)))
+        .matches(StoreFailure::isAfterRefusedRelease);
+    assertThat(pair.primary().commandAsLong("EXISTS", "key")).isZero();
+    pair.replica().resume();
+  }
+
+  @Test
+  void releaseDoesNotWaitForTheNextCallersReplicas() {
+    ReplicaPair pair = pair();
+    RedisLockStore store = builder(pair.primary()).replicaTimeout(LIMIT.multipliedBy(2)).build();
+    ReactiveLocker locker = lockers.over(store, LIMIT.multipliedBy(5));
+    LockOptions fenced = OPTIONS.fenced(true);
+    Lock held = get(locker.acquire("key", fenced));
+    CompletableFuture<Lock> next = locker.acquire("key", fenced).toFuture();
+    pair.replica().pause();
+    locker.tryAcquire("other", OPTIONS).onErrorComplete().subscribe();
+    await().atMost(LIMIT).until(() -> store.areReplicasLagging(LockKeys.of("key")));
+
+    assertThat(get(held.release())).isTrue();
+    assertThat(next).isNotDone();
+    pair.replica().resume();
+    assertThat(next).succeedsWithin(LIMIT);
   }
 
   @Test

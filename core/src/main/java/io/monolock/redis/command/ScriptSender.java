@@ -175,15 +175,14 @@ public final class ScriptSender {
         isMember
             ? new ScriptRequest(scripts.acquireAsMember, LIST, withMarker(names), values)
             : new ScriptRequest(scripts.acquire, scripts.type, names, values);
-    return transport.watch(names[0], tracked, grant(request, tracked, waiter), Reply::isGranted);
-  }
-
-  private Mono<Reply> grant(ScriptRequest request, boolean tracked, @Nullable Listener waiter) {
-    return transport.runGrant(
-        request,
-        tracked,
-        ScriptReplies::isGrant,
-        (reply, unconfirmed) -> report(Reply.decode(reply).unless(unconfirmed), waiter, tracked));
+    Mono<Reply> attempt =
+        transport.runGrant(
+            request,
+            tracked,
+            ScriptReplies::isGrant,
+            (reply, unconfirmed) ->
+                report(Reply.decode(reply).unless(unconfirmed), waiter, tracked));
+    return transport.watch(names[0], tracked, attempt, Reply::isGranted);
   }
 
   /** Sends an acquisition that waits for a signal; see {@link ScriptTransport#runParked}. */
@@ -222,7 +221,7 @@ public final class ScriptSender {
     ScriptRequest request =
         new ScriptRequest(scripts.transfer, scripts.type, names, args.toArray());
     return transport
-        .watch(names[0], true, grant(request, false, null), Reply::isGranted)
+        .watch(names[0], true, runTransfer(request), Reply::isGranted)
         .flatMap(
             reply ->
                 reply.isNotHeld()
@@ -231,5 +230,23 @@ public final class ScriptSender {
                         .map(grant -> new Transfer(false, grant))
                         .onErrorMap(StoreFailure.class, StoreFailure::afterRefusedRelease)
                     : Mono.just(new Transfer(true, report(reply, waiter, false).grant(fenced))));
+  }
+
+  /**
+   * The acquisition after a refused release could only follow this call's {@code WAIT}. If that
+   * fails, the former holder must learn of its loss without waiting for a second one.
+   */
+  private Mono<Reply> runTransfer(ScriptRequest request) {
+    return transport.runGrant(
+        request,
+        false,
+        raw -> ScriptReplies.isGrant(raw) || Reply.decode(raw).isNotHeld(),
+        (raw, unconfirmed) -> {
+          Reply reply = Reply.decode(raw).unless(unconfirmed);
+          if (unconfirmed != null) {
+            throw unconfirmed.afterRefusedRelease();
+          }
+          return report(reply, null, false);
+        });
   }
 }

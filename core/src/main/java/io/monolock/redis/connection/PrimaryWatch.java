@@ -59,6 +59,9 @@ final class PrimaryWatch {
   /** Longer than a nearby replica takes, and shorter than any practical time limit of a caller. */
   private static final long LAGGING_AFTER = Duration.ofMillis(20).toNanos();
 
+  /** Redis checks the timeouts of blocked clients ten times a second, and the reply must travel. */
+  private static final long WAIT_OVERRUN = Duration.ofMillis(250).toNanos();
+
   private final ConnectionFactory factory;
   private final Supplier<GrantRules> rules;
   private final Supplier<@Nullable PipelinedConnection> main;
@@ -70,6 +73,7 @@ final class PrimaryWatch {
   private volatile GrantPolicy policy = new GrantPolicy(System.nanoTime()); // written under this
   private @Nullable String warning; // guarded by this
   private volatile long blockedSince;
+  private volatile long laggingUntil = System.nanoTime();
   private volatile Future<?> pollTimer = completedFuture(null);
 
   private volatile Future<?> poll = completedFuture(null);
@@ -110,14 +114,26 @@ final class PrimaryWatch {
   }
 
   void onUnblocked() {
-    blockedSince = System.nanoTime();
+    long now = System.nanoTime();
+    if (isBlockedForLong(now)) {
+      laggingUntil = now + rules().timeout().toNanos();
+    }
+    blockedSince = now;
     blockedConnections.decrementAndGet();
   }
 
+  /** Returns whether a {@code WAIT} is slow, or has just been. */
   boolean areReplicasLagging() {
     long now = System.nanoTime();
-    return (blockedConnections.get() > 0 && now - blockedSince > LAGGING_AFTER)
-        || policy.isStalled(rules(), now);
+    return now - laggingUntil < 0 || isBlockedForLong(now);
+  }
+
+  /** A {@code WAIT} that outlasts its own timeout shows a problem of the primary. */
+  private boolean isBlockedForLong(long now) {
+    long blockedFor = now - blockedSince;
+    return blockedConnections.get() > 0
+        && blockedFor > LAGGING_AFTER
+        && blockedFor < rules().timeout().toNanos() + WAIT_OVERRUN;
   }
 
   boolean isPollUnanswered() {

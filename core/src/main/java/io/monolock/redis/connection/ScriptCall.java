@@ -268,6 +268,10 @@ public final class ScriptCall<T> extends Mono<T> {
       connection.onCallFailed(e);
       connection.onRequiredCommandFailed(e);
       if (!useEval && e instanceof RedisNoScriptException) {
+        Confirmations confirmations = connection.confirmations();
+        if (confirmations != null && call.isGrant != null) {
+          confirmations.onAttemptAnswered();
+        }
         // Sent first, so that a retired connection does not close in between.
         send(connection, true);
         connection.onCallCompleted();

@@ -38,13 +38,19 @@ final class AwaitedReplicas {
   /** A replica that has disappeared may have been removed on purpose. */
   private static final long MISSED_FOR = Duration.ofMinutes(10).toNanos();
 
+  /** What has shown a shortfall, from the weakest to the strongest. */
+  private enum Evidence {
+    READING,
+    /** A {@code WAIT} has failed, which a reading cannot refute. */
+    FAILED_WAIT,
+    FAILED_GRANT
+  }
+
   /**
    * A period in which fewer replicas confirm than are required. It ends if nothing shows it for the
    * grace period, because a later one may be a failover.
-   *
-   * @param hasFailedWait whether a {@code WAIT} has shown it, which a reading cannot refute
    */
-  private record Shortfall(long since, long seenAt, int available, boolean hasFailedWait) {}
+  private record Shortfall(long since, long seenAt, int available, Evidence evidence) {}
 
   private List<Replica> online = List.of();
   private int required;
@@ -101,8 +107,8 @@ final class AwaitedReplicas {
       nextTrialAt = now;
     }
     if (healthy < required) {
-      onShortfall(healthy, false, now);
-    } else if (!isStalled(now)) {
+      onShortfall(healthy, Evidence.READING, now);
+    } else if (shortfall != null && shortfall.evidence == Evidence.READING) {
       shortfall = null;
     }
   }
@@ -111,7 +117,7 @@ final class AwaitedReplicas {
     endLapsedShortfall(now);
     int received = reply.received();
     if (received < Math.min(reply.awaited(), required)) {
-      onShortfall(received, true, now);
+      onShortfall(received, reply.isForGrant() ? Evidence.FAILED_GRANT : Evidence.FAILED_WAIT, now);
       return;
     }
     if (received < reply.awaited()) {
@@ -136,8 +142,8 @@ final class AwaitedReplicas {
   }
 
   /**
-   * If calls are further apart than the grace period, each failed {@code WAIT} starts over.
-   * Replicas that look healthy after two of those in a row are too slow.
+   * If calls are further apart than the grace period, each failed grant starts over. Replicas that
+   * look healthy after two of those in a row are too slow.
    */
   private void endLapsedShortfall(long now) {
     Shortfall lapsed = shortfall;
@@ -145,7 +151,7 @@ final class AwaitedReplicas {
       return;
     }
     shortfall = null;
-    if (!lapsed.hasFailedWait || acknowledging(MAX_HEALTHY_LAG) < required) {
+    if (lapsed.evidence != Evidence.FAILED_GRANT || acknowledging(MAX_HEALTHY_LAG) < required) {
       return;
     }
     if (unconfirmedSince == null) {
@@ -166,11 +172,13 @@ final class AwaitedReplicas {
     trialPause = Math.min(2 * trialPause, MAX_TRIAL_PAUSE);
   }
 
-  private void onShortfall(int available, boolean isFailedWait, long now) {
+  private void onShortfall(int available, Evidence evidence, long now) {
     Shortfall earlier = shortfallAt(now);
     long since = earlier == null ? now : earlier.since;
     verdict = earlier == null ? Verdict.DOUBTED : verdict;
-    shortfall = new Shortfall(since, now, available, isFailedWait || isStalled(now));
+    Evidence strongest =
+        earlier != null && earlier.evidence.compareTo(evidence) > 0 ? earlier.evidence : evidence;
+    shortfall = new Shortfall(since, now, available, strongest);
     if (now - since >= LAST_GRACE) {
       reduceTo(available, now);
     } else if (now - since >= GRACE && now - disappearedAt >= GRACE) {
@@ -230,11 +238,5 @@ final class AwaitedReplicas {
 
   boolean isShort(long now) {
     return shortfallAt(now) != null;
-  }
-
-  /** Returns whether the required replicas have stopped answering {@code WAIT}. */
-  boolean isStalled(long now) {
-    Shortfall current = shortfallAt(now);
-    return current != null && current.hasFailedWait;
   }
 }

@@ -199,11 +199,6 @@ public final class GrantPolicy {
     return rules.isAutomatic() && waitAccess != WaitAccess.MISSING;
   }
 
-  /** Returns whether the next {@code WAIT} will probably time out. */
-  public boolean isStalled(GrantRules rules, long now) {
-    return followsReplicas(rules) && replicas.isStalled(now);
-  }
-
   // What to observe
 
   /** Returns whether to read the primary every second, so that changes are dated without grants. */
