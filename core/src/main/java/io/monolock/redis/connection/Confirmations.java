@@ -219,7 +219,7 @@ final class Confirmations {
         watch.observe(connection, new Acknowledgements(awaited, received, !grants.isEmpty()));
       }
       if (awaited > 0) {
-        resume();
+        resume(waitError == null);
       }
       if (!grants.isEmpty()) {
         decide(failure != null ? failure : refusalAfterGrant(), received);
@@ -247,13 +247,13 @@ final class Confirmations {
     }
 
     /** The next check is sent only after the held calls, so that it covers them. */
-    private void resume() {
+    private void resume(boolean isAnswered) {
       resumeCalls.run();
       synchronized (Confirmations.this) {
         isWaitInFlight = false;
         if (isBlockedByReplicas) {
           isBlockedByReplicas = false;
-          watch.onUnblocked();
+          watch.onUnblocked(isAnswered);
         }
       }
       if (isRequested) {

@@ -113,10 +113,10 @@ final class PrimaryWatch {
     blockedConnections.incrementAndGet();
   }
 
-  void onUnblocked() {
+  void onUnblocked(boolean isAnswered) {
     long now = System.nanoTime();
-    if (isBlockedForLong(now)) {
-      laggingUntil = now + rules().timeout().toNanos();
+    if (isAnswered && now - blockedSince > LAGGING_AFTER) {
+      laggingUntil = now + Math.min(now - blockedSince, rules().timeout().toNanos()) + WAIT_OVERRUN;
     }
     blockedSince = now;
     blockedConnections.decrementAndGet();

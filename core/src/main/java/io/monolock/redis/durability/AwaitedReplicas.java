@@ -38,19 +38,13 @@ final class AwaitedReplicas {
   /** A replica that has disappeared may have been removed on purpose. */
   private static final long MISSED_FOR = Duration.ofMinutes(10).toNanos();
 
-  /** What has shown a shortfall, from the weakest to the strongest. */
-  private enum Evidence {
-    READING,
-    /** A {@code WAIT} has failed, which a reading cannot refute. */
-    FAILED_WAIT,
-    FAILED_GRANT
-  }
-
   /**
    * A period in which fewer replicas confirm than are required. It ends if nothing shows it for the
    * grace period, because a later one may be a failover.
+   *
+   * @param hasFailedGrant whether a grant has shown it, which a reading cannot refute
    */
-  private record Shortfall(long since, long seenAt, int available, Evidence evidence) {}
+  private record Shortfall(long since, long seenAt, int available, boolean hasFailedGrant) {}
 
   private List<Replica> online = List.of();
   private int required;
@@ -107,8 +101,8 @@ final class AwaitedReplicas {
       nextTrialAt = now;
     }
     if (healthy < required) {
-      onShortfall(healthy, Evidence.READING, now);
-    } else if (shortfall != null && shortfall.evidence == Evidence.READING) {
+      onShortfall(healthy, false, now);
+    } else if (shortfall != null && !shortfall.hasFailedGrant) {
       shortfall = null;
     }
   }
@@ -117,7 +111,7 @@ final class AwaitedReplicas {
     endLapsedShortfall(now);
     int received = reply.received();
     if (received < Math.min(reply.awaited(), required)) {
-      onShortfall(received, reply.isForGrant() ? Evidence.FAILED_GRANT : Evidence.FAILED_WAIT, now);
+      onShortfall(received, reply.isForGrant(), now);
       return;
     }
     if (received < reply.awaited()) {
@@ -151,7 +145,7 @@ final class AwaitedReplicas {
       return;
     }
     shortfall = null;
-    if (lapsed.evidence != Evidence.FAILED_GRANT || acknowledging(MAX_HEALTHY_LAG) < required) {
+    if (!lapsed.hasFailedGrant || acknowledging(MAX_HEALTHY_LAG) < required) {
       return;
     }
     if (unconfirmedSince == null) {
@@ -172,13 +166,12 @@ final class AwaitedReplicas {
     trialPause = Math.min(2 * trialPause, MAX_TRIAL_PAUSE);
   }
 
-  private void onShortfall(int available, Evidence evidence, long now) {
+  private void onShortfall(int available, boolean isFailedGrant, long now) {
     Shortfall earlier = shortfallAt(now);
     long since = earlier == null ? now : earlier.since;
     verdict = earlier == null ? Verdict.DOUBTED : verdict;
-    Evidence strongest =
-        earlier != null && earlier.evidence.compareTo(evidence) > 0 ? earlier.evidence : evidence;
-    shortfall = new Shortfall(since, now, available, strongest);
+    boolean hasFailedGrant = isFailedGrant || (earlier != null && earlier.hasFailedGrant);
+    shortfall = new Shortfall(since, now, available, hasFailedGrant);
     if (now - since >= LAST_GRACE) {
       reduceTo(available, now);
     } else if (now - since >= GRACE && now - disappearedAt >= GRACE) {
