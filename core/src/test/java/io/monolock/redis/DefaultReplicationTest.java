@@ -331,6 +331,8 @@ class DefaultReplicationTest {
     ReplicaPair pair = pair();
     RedisLockStore store = builder(pair.primary()).replicaTimeout(LIMIT.multipliedBy(2)).build();
     ReactiveLocker locker = lockers.over(store, LIMIT.multipliedBy(5));
+    // Until the connection for grants is open, a WAIT blocks the one that releases use.
+    get(store.warmUp());
     LockOptions fenced = OPTIONS.fenced(true);
     Lock held = get(locker.acquire("key", fenced));
     CompletableFuture<Lock> next = locker.acquire("key", fenced).toFuture();
