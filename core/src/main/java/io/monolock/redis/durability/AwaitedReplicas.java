@@ -110,15 +110,16 @@ final class AwaitedReplicas {
   void onAcknowledged(Acknowledgements reply, long now) {
     endLapsedShortfall(now);
     int received = reply.received();
-    if (received < Math.min(reply.awaited(), required)) {
-      onShortfall(received, reply.isForGrant(), now);
-      return;
-    }
-    if (received < reply.awaited()) {
+    if (received < reply.awaited() && received >= required) {
       postponeTrial(now);
     }
-    if (reply.isForGrant() && received >= required) {
+    if (!reply.isForGrant()) {
+      return; // Otherwise separate pauses of a replica would add up while a caller polls.
+    }
+    if (received >= required) {
       require(received);
+    } else if (received < reply.awaited()) {
+      onShortfall(received, true, now);
     }
   }
 
