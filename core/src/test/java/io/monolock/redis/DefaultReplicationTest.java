@@ -281,6 +281,27 @@ class DefaultReplicationTest {
   }
 
   @Test
+  void lagIsReportedIfTheWaitIsSentAfterTheGrant() {
+    ReplicaPair pair = pair();
+    pair.cutReplication();
+    RedisLockStore store = builder(pair.primary()).replicaTimeout(LIMIT.multipliedBy(2)).build();
+    ReactiveLocker locker = lockers.over(store, LIMIT.multipliedBy(5));
+    get(locker.withLock("warm", OPTIONS, Mono.empty()));
+    pair.mendReplication();
+    pair.primary().awaitReplicas(1);
+    // The replica keeps reporting to its primary, but applies no write.
+    pair.replica().command("CLIENT", "PAUSE", "120000", "WRITE");
+
+    // The reading that finds the replica arrives with a grant.
+    Disposable caller =
+        locker.withLock("key", OPTIONS, Mono.delay(Duration.ofMillis(10))).repeat().subscribe();
+
+    await().atMost(LIMIT).until(() -> store.areReplicasLagging(LockKeys.of("key")));
+    caller.dispose();
+    pair.replica().command("CLIENT", "UNPAUSE");
+  }
+
+  @Test
   void lagIsReportedBetweenSlowWaitsButNotForAHungPrimary() {
     ReplicaPair pair = pair();
     RedisLockStore store = builder(pair.primary()).replicas(1, Duration.ofSeconds(3)).build();

@@ -91,7 +91,7 @@ class PipelinedConnectionTest extends RedisStoreTestBase {
   }
 
   private void send() {
-    link.sendReactive(Mono.never(), new BaseSubscriber<>() {});
+    link.sendReactive(Mono.never(), new BaseSubscriber<>() {}, false);
   }
 
   private void receiveReply() throws InterruptedException {

@@ -154,6 +154,9 @@ final class Confirmations {
       check = new Check(uncovered);
       uncovered = new ArrayList<>();
       isWaitInFlight = check.awaited > 0;
+      if (!check.grants.isEmpty() || connection.isIdle()) {
+        onAttemptAnswered(); // The reply has preceded its check.
+      }
     }
     check.send();
   }

@@ -156,10 +156,16 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
    * @param command a command of {@link #commands}, written when its reply is requested
    * @param subscriber requests the reply immediately, and calls {@link #onCallCompleted} when it
    *     arrives
+   * @param isAttempt whether the command may grant a lock, whose check then shares its write
    */
-  public <A> void sendReactive(Publisher<A> command, Subscriber<? super A> subscriber) {
+  public <A> void sendReactive(
+      Publisher<A> command, Subscriber<? super A> subscriber, boolean isAttempt) {
     onCallStarted();
     command.subscribe(subscriber);
+    Confirmations checks = confirmations;
+    if (isAttempt && checks != null) {
+      checks.onAttemptSent();
+    }
     if (coalesces) {
       flush();
     }

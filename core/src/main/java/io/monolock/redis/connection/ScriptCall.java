@@ -191,10 +191,7 @@ public final class ScriptCall<T> extends Mono<T> {
         route.sendPrecedingCommands(connection);
         command = command(connection.commands, call.request, useEval);
         pending = command;
-        connection.sendReactive(command, this);
-        if (confirmations != null) {
-          confirmations.onAttemptSent();
-        }
+        connection.sendReactive(command, this, call.isGrant != null);
       } catch (LinkageError e) {
         connection.close();
         fail(ErrorMapping.ofCall(e));
