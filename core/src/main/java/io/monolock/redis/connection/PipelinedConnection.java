@@ -71,6 +71,7 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   final HeldCalls heldCalls;
 
   private final Link link;
+  private final RedisAsyncCommands<String, String> untraced;
   private final List<ConnectionEvents> observers = new CopyOnWriteArrayList<>();
   private final boolean coalesces;
   private final AtomicBoolean closing = new AtomicBoolean();
@@ -93,7 +94,9 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     this.lettuce = lettuce;
     this.commands = new RedisReactiveCommandsImpl<>(lettuce, ExactUtf8Codec.INSTANCE);
     this.heldCalls = new HeldCalls(this);
-    this.coalesces = !lettuce.getResources().tracing().isEnabled();
+    boolean hasTracing = lettuce.getResources().tracing().isEnabled();
+    this.coalesces = !hasTracing;
+    this.untraced = hasTracing ? new UntracedCommands(lettuce) : lettuce.async();
     lettuce.addListener(this);
     CompletionStage<Void> unused = link.moving.thenRun(this::retireAsLost);
   }
@@ -171,11 +174,11 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     }
   }
 
-  /** Sends a command other than a lock script. */
+  /** Sends a command other than a lock script, without a span. */
   public <A> CompletableFuture<A> send(
       Function<RedisAsyncCommands<String, String>, RedisFuture<A>> command) {
     onCallStarted();
-    CompletableFuture<A> reply = command.apply(lettuce.async()).toCompletableFuture();
+    CompletableFuture<A> reply = command.apply(untraced).toCompletableFuture();
     if (coalesces) {
       flush();
     }
