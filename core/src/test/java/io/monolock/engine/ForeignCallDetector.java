@@ -59,6 +59,7 @@ final class ForeignCallDetector {
         .doOnCancel(() -> check(name));
   }
 
+  @SuppressWarnings("ReferenceEquality") // a proxy equals only itself
   private <T> T watch(Class<T> type, T target) {
     return type.cast(
         Proxy.newProxyInstance(

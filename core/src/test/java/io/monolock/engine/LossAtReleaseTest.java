@@ -27,7 +27,7 @@ class LossAtReleaseTest {
 
   private static final Duration TTL = Duration.ofSeconds(9);
 
-  private enum Scope {
+  enum Scope {
     WITH_LOCK,
     FINISH_ON_CANCEL,
     SHARED,

@@ -47,7 +47,7 @@ class LettuceTracingTest {
   void connect() {
     pair = lockers.closing(ReplicaPair.start());
     ClientResources resources = ClientResources.builder().tracing(new SpanCounter()).build();
-    lockers.closing(resources::shutdown);
+    lockers.closing(() -> resources.shutdown().get());
     RedisClient client = lockers.closing(RedisClient.create(resources));
     store = RedisLockStore.create(client, RedisURI.create(pair.primary().uri()));
     locker = lockers.over(store);

@@ -27,7 +27,7 @@ class SlowShardTest {
 
   /** In the order of their slots, on the first and the last of three shards. */
   private static final List<String> KEYS =
-      Stream.of("a", "b").sorted(Comparator.comparing(SlotHash::getSlot)).toList();
+      Stream.of("a", "b").sorted(Comparator.comparingInt(SlotHash::getSlot)).toList();
 
   @RegisterExtension final Lockers lockers = new Lockers();
 

@@ -327,7 +327,7 @@ public final class OverlapArbiter {
     for (KeyState key : keys) {
       reserveForOldest(key, 0, visited).ifPresent(chosen::add);
     }
-    return chosen;
+    return List.copyOf(chosen);
   }
 
   /**

@@ -227,6 +227,7 @@ public final class PartSequence {
   }
 
   /** Keys that an abandoned attempt took would block the waiters that are now ahead of it. */
+  @SuppressWarnings("ReferenceEquality") // identifies the attempt in flight
   public void onAttemptAbandoned(Request displaced) {
     Runnable startOverIfWaiting =
         () -> {

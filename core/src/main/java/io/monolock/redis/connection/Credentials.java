@@ -26,7 +26,7 @@ public final class Credentials {
   private Credentials() {}
 
   /** Asks the URI's provider, which may block. */
-  static CompletableFuture<RedisCredentials> beforeConnect(RedisURI uri) {
+  static CompletableFuture<@Nullable RedisCredentials> beforeConnect(RedisURI uri) {
     return uri.getCredentialsProvider()
         .resolveCredentials()
         .contextWrite(BEFORE_CONNECT)

@@ -30,25 +30,25 @@ final class UntracedCommands extends RedisAsyncCommandsImpl<String, String> {
   public <T> AsyncCommand<String, String, T> dispatch(RedisCommand<String, String, T> command) {
     AsyncCommand<String, String, T> reply = new AsyncCommand<>(command);
     writer.write(
-            new Command<>(command.getType(), command.getOutput(), command.getArgs()) {
-              @Override
-              public void complete() {
-                super.complete();
-                reply.complete();
-              }
+        new Command<>(command.getType(), command.getOutput(), command.getArgs()) {
+          @Override
+          public void complete() {
+            super.complete();
+            reply.complete();
+          }
 
-              @Override
-              public boolean completeExceptionally(Throwable error) {
-                super.completeExceptionally(error);
-                return reply.completeExceptionally(error);
-              }
+          @Override
+          public boolean completeExceptionally(Throwable error) {
+            super.completeExceptionally(error);
+            return reply.completeExceptionally(error);
+          }
 
-              @Override
-              public void cancel() {
-                super.cancel();
-                reply.cancel();
-              }
-            });
+          @Override
+          public void cancel() {
+            super.cancel();
+            reply.cancel();
+          }
+        });
     return reply;
   }
 }

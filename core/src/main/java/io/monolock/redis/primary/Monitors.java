@@ -100,7 +100,7 @@ final class Monitors {
   void drop(Endpoint endpoint) {
     Polling polling = byEndpoint.remove(endpoint);
     if (polling != null) {
-      CompletableFuture<Void> unused = polling.stop();
+      CompletableFuture<?> unused = polling.stop();
     }
   }
 

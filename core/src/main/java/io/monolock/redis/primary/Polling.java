@@ -85,7 +85,7 @@ final class Polling {
   }
 
   /** Closes the monitor; an observation that is still in progress is discarded. */
-  CompletableFuture<Void> stop() {
+  CompletableFuture<@Nullable Void> stop() {
     isStopped = true;
     timer.cancel(false);
     next.complete(null);

@@ -61,6 +61,7 @@ final class Boot3HealthContributor implements FactoryBean<Object> {
         : load(COMPOSITE).getMethod("fromMap", Map.class).invoke(null, indicators);
   }
 
+  @SuppressWarnings("ReferenceEquality") // a proxy equals only itself
   private static Object indicator(StoreHealthCheck check) {
     Class<?> type = load(INDICATOR);
     return Proxy.newProxyInstance(

@@ -54,6 +54,7 @@ final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Or
   }
 
   @Override
+  @SuppressWarnings("ReferenceEquality") // tells a bean from its proxy
   public Object postProcessAfterInitialization(Object bean, String name) {
     Early early = inCreation.get(name);
     if (early == null || early.target() != bean) {
@@ -95,6 +96,7 @@ final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Or
         RootBeanDefinition bean, Class<?> type, String name) {}
 
     @Override
+    @SuppressWarnings("ReferenceEquality") // tells a bean from its proxy
     public Object getEarlyBeanReference(Object bean, String name) {
       inCreation.computeIfPresent(
           name, (key, early) -> new Early(early.target(), early.proxy(), early.proxy() == bean));
@@ -102,6 +104,7 @@ final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Or
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality") // tells a bean from its proxy
     public Object postProcessAfterInitialization(Object bean, String name) {
       Early early = inCreation.remove(name);
       return early != null && early.proxy() == bean ? early.target() : bean;

@@ -41,14 +41,14 @@ public final class PropertyUnits
         return super.onSuccess(name, target, context, result);
       }
 
-      /** The superclass does not pass this on to the application's handlers. */
+      // The superclass does not pass this on to the application's handlers.
       @Override
       public Object onCreate(
           ConfigurationPropertyName name, Bindable<?> target, BindContext context, Object result) {
         return handler.onCreate(name, target, context, result);
       }
 
-      /** Spring Boot trims numbers, booleans and enums, but not durations. */
+      // Spring Boot trims numbers, booleans and enums, but not durations.
       @Override
       public @Nullable Object onFailure(
           ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error)

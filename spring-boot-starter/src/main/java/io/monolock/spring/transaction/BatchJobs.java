@@ -42,6 +42,7 @@ final class BatchJobs {
     }
   }
 
+  @SuppressWarnings("ReferenceEquality") // a proxy equals only itself
   private static @Nullable Object onCall(Object listener, Method method, Object[] arguments) {
     return switch (method.getName()) {
       case "afterJob" -> {

@@ -39,7 +39,7 @@ final class ProblemFormat {
     try {
       List<MediaType> accepted = new ArrayList<>(MediaType.parseMediaTypes(acceptHeaders));
       MimeTypeUtils.sortBySpecificity(accepted);
-      return accepted;
+      return List.copyOf(accepted);
     } catch (InvalidMediaTypeException | InvalidMimeTypeException e) {
       return List.of();
     }

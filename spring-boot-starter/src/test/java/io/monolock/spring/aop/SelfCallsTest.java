@@ -344,6 +344,7 @@ class SelfCallsTest {
   }
 
   /** Has bridges, and inherits methods such as {@code andThen} that call the locked ones. */
+  @SuppressWarnings("overloads") // both interfaces have andThen
   static class Generic implements Consumer<String>, Supplier<String>, Converter<String, String> {
     @Override
     @Locked(key = "k")

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -48,11 +47,9 @@ record Catalog(@Nullable Map<String, List<String>> pinned) {
     if (pinned == null) {
       return List.of(type.getEnumConstants());
     }
-    List<E> values = new ArrayList<>();
-    pinned
-        .getOrDefault(type.getSimpleName(), List.of())
-        .forEach(name -> values.add(Enum.valueOf(type, name)));
-    return values;
+    return pinned.getOrDefault(type.getSimpleName(), List.of()).stream()
+        .map(name -> Enum.valueOf(type, name))
+        .toList();
   }
 
   /**

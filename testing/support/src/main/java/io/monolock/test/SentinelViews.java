@@ -43,7 +43,7 @@ final class SentinelViews {
     }
     List<String> problems = new ArrayList<>();
     addProblemsOfPrimary(problems, elected.get());
-    return problems;
+    return List.copyOf(problems);
   }
 
   /** Describes where the primary, its replicas and the Sentinels disagree; empty if they agree. */
@@ -57,7 +57,7 @@ final class SentinelViews {
     addProblemsOfPrimary(problems, master);
     problems.addAll(replicasOutOfSync(master));
     sentinels.forEach(sentinel -> addProblems(problems, sentinel, master));
-    return problems;
+    return List.copyOf(problems);
   }
 
   /** Describes each server that does not replicate from the primary. */

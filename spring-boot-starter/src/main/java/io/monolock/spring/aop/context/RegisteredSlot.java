@@ -22,6 +22,7 @@ record RegisteredSlot<T>(ThreadLocalAccessor<T> accessor) implements ThreadSlot<
   }
 
   @Override
+  @SuppressWarnings("ReferenceEquality") // an equal value is still another value to bind
   public Runnable bind(@Nullable T value) {
     T previous = accessor.getValue();
     if (value == previous) {

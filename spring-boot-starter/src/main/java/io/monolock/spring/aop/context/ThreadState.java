@@ -103,6 +103,7 @@ public final class ThreadState {
     return binding;
   }
 
+  @SuppressWarnings("ReferenceEquality") // class loaders have only identity
   private static void setClassLoader(@Nullable ClassLoader loader) {
     // Some threads of the JDK reject any call of the setter.
     if (Thread.currentThread().getContextClassLoader() != loader) {

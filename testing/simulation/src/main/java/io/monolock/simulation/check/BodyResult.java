@@ -17,6 +17,7 @@ final class BodyResult extends Invariant {
   }
 
   @Override
+  @SuppressWarnings("ReferenceEquality") // the caller must get the same exception
   void ended(Call call) {
     BodyRun body = call.body;
     if (body == null || call.cancelled) {

@@ -361,6 +361,7 @@ public final class Checker implements StoreListener {
   }
 
   /** Returns the handle that was recorded for a lock. */
+  @SuppressWarnings("ReferenceEquality") // each handle is recorded once
   public Handle handleOf(Lock lock) {
     for (Handle handle : history(tokenOf(lock)).handles) {
       if (handle.lock == lock) {

@@ -129,7 +129,7 @@ public final class LockState {
       }
     }
     waiters.removeIf(waiter -> waiter.expiry <= keyspace.millis());
-    return waiters;
+    return List.copyOf(waiters);
   }
 
   /** The extra members of a weighted holder start with part of its token's SHA-1. */
