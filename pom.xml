@@ -59,6 +59,7 @@
 
   <properties>
     <revision>0.1.0-SNAPSHOT</revision>
+    <!-- The oldest Java of Spring Boot 3.5 and 4, whose applications use this library -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
@@ -69,6 +70,7 @@
     <luajava.version>4.0.2</luajava.version>
     <netty.version>4.2.22.Final</netty.version>
     <jspecify.version>1.0.1</jspecify.version>
+    <!-- Kotlin 2.5 cannot target kotlin.language -->
     <kotlin.version>2.4.21</kotlin.version>
     <!-- the oldest language version that the compiler can target; Kotlin 1.9 compilers can read its metadata -->
     <kotlin.language>2.0</kotlin.language>
@@ -80,19 +82,20 @@
 
     <!-- The dependencies of the build and the tests -->
     <assertj.version>3.27.7</assertj.version>
-    <awaitility.version>4.3.0</awaitility.version>
-    <blockhound.version>1.0.17.RELEASE</blockhound.version>
-    <errorprone.version>2.42.0</errorprone.version>
-    <google-java-format.version>1.28.0</google-java-format.version>
+    <awaitility.version>4.4.1</awaitility.version>
+    <blockhound.version>1.0.18.RELEASE</blockhound.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <!-- Spotless fails with 1.37, and version 2 is another style -->
+    <google-java-format.version>1.36.1</google-java-format.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <jackson.version>3.1.9</jackson.version>
-    <jetbrains-annotations.version>23.0.0</jetbrains-annotations.version>
+    <jackson.version>3.3.1</jackson.version>
+    <jetbrains-annotations.version>26.1.0</jetbrains-annotations.version>
     <junit.version>6.1.3</junit.version>
     <ktlint.version>1.8.0</ktlint.version>
-    <nullaway.version>0.14.3</nullaway.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <picocli.version>4.7.7</picocli.version>
     <reactive-streams.version>1.0.4</reactive-streams.version>
-    <redisson.version>4.8.0</redisson.version>
+    <redisson.version>4.9.0</redisson.version>
     <shedlock.version>7.12.0</shedlock.version>
     <!-- the provider that the tests compare with; it runs on the core of any version 7 -->
     <shedlock-redis.version>7.10.1</shedlock-redis.version>
@@ -108,7 +111,6 @@
     <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
     <exec.mainClass>unused</exec.mainClass>
     <exec.skip>true</exec.skip>
-    <nullaway.jspecify>false</nullaway.jspecify>
     <!-- processing: no processor claims the test annotations; serial: the exceptions are not meant to be serialized -->
     <javac.lint>all,-processing,-serial</javac.lint>
     <kotlin.warnings>-nowarn</kotlin.warnings>
@@ -338,7 +340,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-site-plugin</artifactId>
-          <version>3.21.0</version>
+          <version>3.22.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -365,7 +367,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <argLine>${surefire.argLine} ${test.jvmArgs}</argLine>
             <forkCount>${surefire.forks}</forkCount>
@@ -390,6 +392,8 @@
             <apiVersion>${kotlin.language}</apiVersion>
             <args>
               <arg>-Xexplicit-api=strict</arg>
+              <!-- jvmTarget alone would link to the methods of a newer JDK -->
+              <arg>-Xjdk-release=${maven.compiler.release}</arg>
               <arg>-Xjsr305=strict</arg>
               <arg>-Xsuppress-version-warnings</arg>
               <arg>${kotlin.warnings}</arg>
@@ -426,7 +430,7 @@
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>build-helper-maven-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.9.1</version>
           <executions>
             <execution>
               <id>forks</id>
@@ -448,12 +452,12 @@
         <plugin>
           <groupId>org.codehaus.mojo</groupId>
           <artifactId>exec-maven-plugin</artifactId>
-          <version>3.6.4</version>
+          <version>3.8.1</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-source-plugin</artifactId>
-          <version>3.4.0</version>
+          <version>3.5.0</version>
           <executions>
             <execution>
               <id>sources</id>
@@ -494,7 +498,7 @@
         <plugin>
           <groupId>com.diffplug.spotless</groupId>
           <artifactId>spotless-maven-plugin</artifactId>
-          <version>3.11.0</version>
+          <version>3.12.0</version>
           <configuration>
             <java>
               <includes>
@@ -583,7 +587,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-enforcer-plugin</artifactId>
-        <version>3.7.0</version>
+        <version>3.8.0</version>
         <executions>
           <execution>
             <id>enforce</id>
@@ -593,7 +597,7 @@
             <configuration>
               <rules>
                 <requireMavenVersion>
-                  <version>[3.8.7,)</version>
+                  <version>[3.10,)</version>
                 </requireMavenVersion>
                 <requireJavaVersion>
                   <version>[17,)</version>
@@ -611,7 +615,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>flatten-maven-plugin</artifactId>
-        <version>1.7.3</version>
+        <version>1.10.2</version>
         <configuration>
           <flattenMode>ossrh</flattenMode>
           <updatePomFile>true</updatePomFile>
@@ -656,7 +660,7 @@
                   <arg>-XDcompilePolicy=simple</arg>
                   <arg>--should-stop=ifError=FLOW</arg>
                   <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                  <arg>-Xplugin:ErrorProne -XepExcludedPaths:${errorprone.excluded} -Xep:DefaultLocale:ERROR -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=${nullaway.jspecify}</arg>
+                  <arg>-Xplugin:ErrorProne -XepExcludedPaths:${errorprone.excluded} -Xep:DefaultLocale:ERROR -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
                 </compilerArgs>
                 <annotationProcessorPaths>
                   <path>
@@ -690,9 +694,30 @@
         </pluginManagement>
         <plugins>
           <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-enforcer-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>lint</id>
+                <goals>
+                  <goal>enforce</goal>
+                </goals>
+                <configuration>
+                  <skip>false</skip>
+                  <rules>
+                    <requireJavaVersion>
+                      <version>[25,)</version>
+                      <message>The linters need JDK 25, but this is ${java.version}. Set JAVA_HOME, or build without -Plint.</message>
+                    </requireJavaVersion>
+                  </rules>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
             <groupId>org.codehaus.mojo</groupId>
             <artifactId>properties-maven-plugin</artifactId>
-            <version>1.2.1</version>
+            <version>1.5.0</version>
             <executions>
               <execution>
                 <id>errorprone-exclusions</id>
@@ -863,18 +888,6 @@
           </plugin>
         </plugins>
       </build>
-    </profile>
-    <!-- NullAway's JSpecify mode needs a newer javac than the first JDK 17 builds; this formatter needs an older one -->
-    <profile>
-      <id>new-jdk</id>
-      <activation>
-        <jdk>[22,)</jdk>
-      </activation>
-      <properties>
-        <nullaway.jspecify>true</nullaway.jspecify>
-        <spotless.check.skip>true</spotless.check.skip>
-        <spotless.apply.skip>true</spotless.apply.skip>
-      </properties>
     </profile>
   </profiles>
 </project>

@@ -29,14 +29,21 @@ jobs:
           distribution: temurin
           java-version: ${{ matrix.java }}
           cache: maven
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - name: Install the programs that the tests need
         run: |
           sudo .ci/install-programs
           # The scripts install actionlint, Redis and Valkey with the runner's conda.
           echo "$CONDA/condabin" >>"$GITHUB_PATH"
-      - run: .ci/"$SCRIPT"
+      - if: matrix.java == 25 || inputs.script == 'full'
+        run: .ci/"$SCRIPT"
         env:
           SCRIPT: ${{ inputs.script || 'run' }}
+      - name: Run the tests of .ci/run, whose linters need JDK 25
+        if: matrix.java != 25 && inputs.script != 'full'
+        run: mvn -B -ntp verify -Pthorough -Dtest.groups= -Dtest.excludedGroups=full
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

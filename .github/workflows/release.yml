@@ -28,7 +28,7 @@ jobs:
       - uses: actions/setup-java@v4
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
       - run: .ci/release "$GITHUB_REF_NAME" --publish
         env:
           PROJECT_URL: ${{ github.server_url }}/${{ github.repository }}

@@ -109,7 +109,7 @@
     <dependency>
       <groupId>org.bouncycastle</groupId>
       <artifactId>bcpg-jdk18on</artifactId>
-      <version>1.81</version>
+      <version>1.87</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -37,7 +37,7 @@
     <dependency>
       <groupId>com.github.codemonstur</groupId>
       <artifactId>embedded-redis</artifactId>
-      <version>1.4.3</version>
+      <version>1.4.4</version>
       <exclusions>
         <exclusion>
           <groupId>*</groupId>
