@@ -9,6 +9,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.tracing.TraceContext;
 import io.lettuce.core.tracing.TraceContextProvider;
@@ -18,11 +19,15 @@ import io.lettuce.core.tracing.Tracing;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.PipelinedConnection.Link;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CommandRecorder;
 import io.monolock.test.ReplicaPair;
+import java.lang.reflect.Proxy;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -40,6 +45,7 @@ class LettuceTracingTest {
 
   private final AtomicInteger spans = new AtomicInteger();
   private ReplicaPair pair;
+  private RedisClient client;
   private RedisLockStore store;
   private ReactiveLocker locker;
 
@@ -48,7 +54,7 @@ class LettuceTracingTest {
     pair = lockers.closing(ReplicaPair.start());
     ClientResources resources = ClientResources.builder().tracing(new SpanCounter()).build();
     lockers.closing(() -> resources.shutdown().get());
-    RedisClient client = lockers.closing(RedisClient.create(resources));
+    client = lockers.closing(RedisClient.create(resources));
     store = RedisLockStore.create(client, RedisURI.create(pair.primary().uri()));
     locker = lockers.over(store);
     get(store.warmUp().then(locker.withLock("warm", OPTIONS, Mono.empty())));
@@ -90,6 +96,25 @@ class LettuceTracingTest {
     connection.close();
     await().atMost(LIMIT).until(unanswered::isCompletedExceptionally);
     pair.primary().resume();
+  }
+
+  @Test
+  void decoratedConnectionSendsCommands() {
+    StatefulRedisConnection<String, String> target =
+        client.connect(RedisURI.create(pair.primary().uri()));
+    Class<?>[] types = {StatefulRedisConnection.class};
+    @SuppressWarnings("unchecked")
+    var decorated =
+        (StatefulRedisConnection<String, String>)
+            Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                types,
+                (proxy, method, arguments) -> method.invoke(target, arguments));
+    var link = new Link(null, Runnable::run, () -> false, new CompletableFuture<>());
+
+    assertThat(new PipelinedConnection(decorated, link).send(redis -> redis.ping()))
+        .succeedsWithin(LIMIT)
+        .isEqualTo("PONG");
   }
 
   private final class SpanCounter extends Tracer implements Tracing {

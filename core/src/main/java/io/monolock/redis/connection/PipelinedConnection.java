@@ -96,7 +96,10 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     this.heldCalls = new HeldCalls(this);
     boolean hasTracing = lettuce.getResources().tracing().isEnabled();
     this.coalesces = !hasTracing;
-    this.untraced = hasTracing ? new UntracedCommands(lettuce) : lettuce.async();
+    this.untraced =
+        hasTracing && lettuce instanceof RedisChannelHandler<?, ?> handler
+            ? new UntracedCommands(lettuce, handler.getChannelWriter())
+            : lettuce.async();
     lettuce.addListener(this);
     CompletionStage<Void> unused = link.moving.thenRun(this::retireAsLost);
   }

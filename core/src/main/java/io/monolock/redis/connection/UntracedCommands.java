@@ -2,7 +2,6 @@
 package io.monolock.redis.connection;
 
 import io.lettuce.core.RedisAsyncCommandsImpl;
-import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisChannelWriter;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.protocol.AsyncCommand;
@@ -15,15 +14,16 @@ import io.lettuce.core.protocol.RedisCommand;
  * {@code WAIT} belongs to no caller, so each would start a trace of its own.
  *
  * <p>Lettuce traces only a {@link CompleteableCommand}. A plain {@link Command} is none, but the
- * connection would wrap it in one, so it goes directly to the connection's writer.
+ * connection would wrap it in one, so it goes directly to the connection's writer. If the client
+ * has a fixed command timeout, Lettuce then keeps each command's timer until it expires.
  */
 final class UntracedCommands extends RedisAsyncCommandsImpl<String, String> {
 
   private final RedisChannelWriter writer;
 
-  UntracedCommands(StatefulRedisConnection<String, String> connection) {
+  UntracedCommands(StatefulRedisConnection<String, String> connection, RedisChannelWriter writer) {
     super(connection, ExactUtf8Codec.INSTANCE);
-    this.writer = ((RedisChannelHandler<?, ?>) connection).getChannelWriter();
+    this.writer = writer;
   }
 
   @Override
