@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.micronaut.platform</groupId>
     <artifactId>micronaut-parent</artifactId>
-    <version>4.10.12</version>
+    <version>4.10.8</version>
     <relativePath/>
   </parent>
   <groupId>org.example</groupId>
