@@ -628,13 +628,6 @@
               <goal>flatten</goal>
             </goals>
           </execution>
-          <execution>
-            <id>flatten-clean</id>
-            <phase>clean</phase>
-            <goals>
-              <goal>clean</goal>
-            </goals>
-          </execution>
         </executions>
       </plugin>
     </plugins>

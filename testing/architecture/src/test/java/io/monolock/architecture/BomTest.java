@@ -12,7 +12,7 @@ class BomTest {
   private static final String MANAGED = "/project/dependencyManagement/dependencies/dependency";
 
   /** The flattened POM is the one that is published. */
-  private final Pom bom = Pom.of(Pom.ROOT.resolve("bom/.flattened-pom.xml"));
+  private final Pom bom = Pom.of(Pom.flattened("bom"));
 
   @Test
   void bomManagesNoThirdPartyVersions() {

@@ -37,7 +37,7 @@ final class ConsumerProjects {
 
   /** The projects get the jars and poms that this build has packaged. */
   static ConsumerProjects ofThisBuild(String folder) throws IOException {
-    String version = Pom.of(Pom.ROOT.resolve("core/.flattened-pom.xml")).text("/project/version");
+    String version = Pom.of(Pom.flattened("core")).text("/project/version");
     ConsumerProjects projects = new ConsumerProjects(folder, version);
     for (String module : Pom.publishedModules()) {
       projects.install(module);
@@ -51,7 +51,7 @@ final class ConsumerProjects {
     Path from = Pom.ROOT.resolve(module);
     Path to =
         Files.createDirectories(repository.resolve(GROUP).resolve(pom.artifact()).resolve(version));
-    Files.copy(from.resolve(".flattened-pom.xml"), to.resolve(name + ".pom"));
+    Files.copy(Pom.flattened(module), to.resolve(name + ".pom"));
     if (!pom.texts("/project/packaging").contains("pom")) {
       Path jar = from.resolve("target").resolve(name + ".jar");
       assertThat(jar).as("This test needs packaged modules; run it with mvn verify").exists();

@@ -11,8 +11,7 @@ class KotlinVersionsTest {
   private final Pom parent = Pom.ofModule(".");
 
   /** The flattened POM is the one that is published. */
-  private final Pom adapter =
-      Pom.of(Pom.ROOT.resolve("kotlin-coroutines-adapter/.flattened-pom.xml"));
+  private final Pom adapter = Pom.of(Pom.flattened("kotlin-coroutines-adapter"));
 
   private String versionOf(String artifact) {
     return adapter.text(

@@ -29,6 +29,11 @@ record Pom(Document document) {
     return of(ROOT.resolve(folder).resolve("pom.xml"));
   }
 
+  /** Returns the location of the POM that a module publishes. */
+  static Path flattened(String folder) {
+    return ROOT.resolve(folder).resolve("target/.flattened-pom.xml");
+  }
+
   /** The folders of the modules that a release deploys. */
   static List<String> publishedModules() {
     return of(ROOT.resolve("pom.xml")).texts("/project/modules/module").stream()

@@ -145,7 +145,6 @@ final class Release {
   /** Test sources are not copied: core's test jar is built from the compiled classes. */
   private static boolean isExcluded(Path path) {
     return path.endsWith(".git")
-        || path.endsWith(".flattened-pom.xml")
         || path.endsWith("src/test")
         || path.getParent() != null
             && path.getParent().endsWith("target")
