@@ -8,6 +8,7 @@ import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -45,7 +46,10 @@ public final class LuaScript {
   private record Executable(byte[] text, String hash) {}
 
   private final String name;
-  private final String source;
+
+  /** The pieces of the source. Modules are shared with other scripts, and joined on first use. */
+  private final List<String> parts;
+
   private final List<String> parameters;
 
   /**
@@ -56,15 +60,18 @@ public final class LuaScript {
   /** Reads the files at once, because the first use can be on a thread that must not block. */
   private LuaScript(String name, String source) {
     this.name = name;
-    this.source = withIncludes(source);
+    this.parts = withIncludes(source);
     this.parameters =
-        DECLARATION.matcher(this.source).results().map(line -> line.group(1)).toList();
+        parts.stream()
+            .flatMap(part -> DECLARATION.matcher(part).results())
+            .map(line -> line.group(1))
+            .toList();
   }
 
   private Executable executable() {
     Executable result = executable;
     if (result == null) {
-      String text = withPositions(ScriptLinker.link(source));
+      String text = withPositions(ScriptLinker.link(String.join("", parts)));
       result = new Executable(text.getBytes(UTF_8), sha1(text));
       executable = result;
     }
@@ -91,14 +98,17 @@ public final class LuaScript {
   }
 
   /** Replaces each {@code -- include} line with the files that it names. */
-  private static String withIncludes(String source) {
-    StringBuilder whole = new StringBuilder();
+  private static List<String> withIncludes(String source) {
+    List<String> parts = new ArrayList<>();
     Matcher line = INCLUDE.matcher(source);
+    int start = 0;
     while (line.find()) {
-      line.appendReplacement(whole, "");
-      Stream.of(line.group(1).split(" ")).map(LuaScript::resource).forEach(whole::append);
+      parts.add(source.substring(start, line.start()));
+      Stream.of(line.group(1).split(" ")).map(LuaScript::resource).forEach(parts::add);
+      start = line.end();
     }
-    return line.appendTail(whole).toString();
+    parts.add(source.substring(start));
+    return parts;
   }
 
   private String withPositions(String source) {
