@@ -9,6 +9,8 @@ import io.lettuce.core.RedisURI;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.test.CommandRecorder;
+import io.monolock.test.RecordedCommand;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -211,13 +213,24 @@ class WaitQueueOnRedisTest {
         .flatMap(i -> other.acquire(KEY, defaultRetry), 1_000)
         .subscribe(lock -> {}, e -> {});
     awaitTracked();
-    long before = commands();
-    long begun = System.nanoTime();
 
-    await().pollDelay(Duration.ofSeconds(4)).until(() -> true);
+    try (CommandRecorder recorder = CommandRecorder.of(server)) {
+      // The backoff reaches its maximum, less a jitter of up to half a second, after five retries.
+      await().until(() -> recorder.commands("evalsha").size() >= 6);
+      long begun = System.nanoTime();
+      CommandRecorder.Mark steady = recorder.mark();
 
-    double seconds = (System.nanoTime() - begun) / 1e9;
-    assertThat((commands() - before - 1) / seconds).isLessThan(6.5);
+      await().pollDelay(Duration.ofSeconds(3)).until(() -> true);
+
+      List<RecordedCommand> commands = recorder.since(steady);
+      double seconds = (System.nanoTime() - begun) / 1e9;
+      long attempts = commands.stream().filter(sent -> sent.name().equals("evalsha")).count();
+      long readings = commands.stream().filter(sent -> sent.name().equals("info")).count();
+      assertThat((double) attempts).isLessThanOrEqualTo(2 * seconds + 2);
+      assertThat((double) readings).isLessThanOrEqualTo(seconds + 1);
+      // An attempt reads the key and its TTL.
+      assertThat(commands).hasSize((int) (3 * attempts + readings));
+    }
   }
 
   @Test
