@@ -63,7 +63,10 @@ final class FairInMemory extends OrderedInMemory {
       boolean fenced,
       @Nullable Turn next,
       long now) {
-    boolean released = memory.release(keys, from, Duration.ZERO, now);
-    return new Transfer(released, attempt(keys, to, metadata, ttl, fenced, next, now));
+    return memory.release(keys, from, Duration.ZERO, now)
+        ? new Transfer(true, attempt(keys, to, metadata, ttl, fenced, next, now))
+        : new Transfer(
+            false,
+            memory.atomically(later -> attempt(keys, to, metadata, ttl, fenced, next, later)));
   }
 }

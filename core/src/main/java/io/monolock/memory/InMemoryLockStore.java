@@ -159,10 +159,10 @@ public final class InMemoryLockStore implements LockStore {
   public Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
     return atomically(
-        now -> {
-          boolean released = release(keys, from, Duration.ZERO, now);
-          return new Transfer(released, take(keys, to, metadata, ttl, fenced, now));
-        });
+        now ->
+            release(keys, from, Duration.ZERO, now)
+                ? new Transfer(true, take(keys, to, metadata, ttl, fenced, now))
+                : new Transfer(false, acquire(keys, to, metadata, ttl, fenced)));
   }
 
   @Override

@@ -169,7 +169,10 @@ final class SharedInMemory extends OrderedInMemory {
         now ->
             holdsAll(keys, from, now)
                 ? new Transfer(true, transferAt(keys, from, to, metadata, ttl, next, now))
-                : new Transfer(false, attempt(keys, to, metadata, ttl, fenced, next, now)));
+                : new Transfer(
+                    false,
+                    memory.atomically(
+                        later -> attempt(keys, to, metadata, ttl, fenced, next, later))));
   }
 
   /** A release and an acquisition in one step, which wakes waiters only if it frees a permit. */

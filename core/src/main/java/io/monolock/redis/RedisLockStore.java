@@ -11,6 +11,7 @@ import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.Handshake;
 import io.monolock.redis.connection.LettuceInternals;
 import io.monolock.redis.connection.OwnClient;
+import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.durability.GrantRules;
@@ -694,7 +695,8 @@ public final class RedisLockStore implements LockStore {
 
   @Override
   public boolean areReplicasLagging(LockKeys keys) {
-    return topology.areReplicasLagging(prefix + keys.asList().get(0));
+    RedisNode server = topology.serverOf(prefix + keys.asList().get(0));
+    return server != null && server.areReplicasLagging();
   }
 
   @Override

@@ -6,6 +6,7 @@ import io.monolock.internal.FailureMark;
 import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.connection.ParkingConnections;
 import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Resends;
 import io.monolock.redis.connection.Route;
 import io.monolock.redis.connection.ScriptCall;
@@ -56,6 +57,12 @@ final class TopologyTransport implements ScriptTransport {
       BiFunction<Object, @Nullable StoreFailure, T> decoder) {
     Route route = topology.route(request.keys()[0], tracked ? Purpose.ATTEMPT : Purpose.GRANT);
     return new ScriptCall<>(route, resends, request, isGrant, decoder);
+  }
+
+  @Override
+  public boolean awaitsReplicas(String key) {
+    RedisNode server = topology.serverOf(key);
+    return server != null && server.awaitsReplicas();
   }
 
   @Override

@@ -295,8 +295,6 @@ public interface LockStore {
    * two calls; override it if the store can do both atomically.
    *
    * <p>If the next holder already owns the keys, as in a repeated transfer, the result is a grant.
-   * If the release succeeds and the acquisition fails with a transient error, the failure is
-   * {@linkplain StoreFailure#isInDoubt in doubt}.
    *
    * @param keys the keys
    * @param from the owner token of the current holder
@@ -308,8 +306,8 @@ public interface LockStore {
    */
   default Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return Transfer.inSteps(
-        release(keys, from, Duration.ZERO), () -> acquire(keys, to, metadata, ttl, fenced));
+    return release(keys, from, Duration.ZERO)
+        .map(released -> new Transfer(released, acquire(keys, to, metadata, ttl, fenced)));
   }
 
   /**
@@ -334,8 +332,8 @@ public interface LockStore {
       Duration ttl,
       boolean fenced,
       Turn next) {
-    return Transfer.inSteps(
-        release(keys, from, Duration.ZERO), () -> acquire(keys, to, metadata, ttl, fenced, next));
+    return release(keys, from, Duration.ZERO)
+        .map(released -> new Transfer(released, acquire(keys, to, metadata, ttl, fenced, next)));
   }
 
   /**
@@ -418,9 +416,8 @@ public interface LockStore {
 
   /**
    * Returns whether the server answers, but its grants are held up by slow or silent replicas. The
-   * locker then sends a release and an acquisition in place of a transfer, and reports a time limit
-   * that ends an attempt as {@code NOT_REPLICATED}, not as an outage. It must not block or perform
-   * I/O.
+   * locker then reports a time limit that ends an attempt as {@code NOT_REPLICATED}, not as an
+   * outage. It must not block or perform I/O.
    *
    * @param keys the keys of one partition
    * @return {@code true} while grants of the keys wait unusually long; by default {@code false}

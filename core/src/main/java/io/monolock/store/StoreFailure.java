@@ -18,8 +18,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
 
   private enum Effect {
     HALF_DONE,
-    FRESH_GRANT,
-    REFUSED_RELEASE
+    FRESH_GRANT
   }
 
   /** The category of the failure. */
@@ -147,25 +146,6 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    */
   public boolean isAfterFreshGrant() {
     return effects.contains(Effect.FRESH_GRANT);
-  }
-
-  /**
-   * Marks the failure of a transfer whose previous holder did not hold the keys, and whose
-   * acquisition has then failed. The locker reports that holder's loss.
-   *
-   * @return a copy with the same reason
-   */
-  public StoreFailure afterRefusedRelease() {
-    return copy(node, Effect.REFUSED_RELEASE);
-  }
-
-  /**
-   * Returns whether the previous holder of the failed transfer is known to have lost its keys.
-   *
-   * @return {@code true} for a failure created by {@link #afterRefusedRelease}
-   */
-  public boolean isAfterRefusedRelease() {
-    return effects.contains(Effect.REFUSED_RELEASE);
   }
 
   /**

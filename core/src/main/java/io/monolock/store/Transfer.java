@@ -1,26 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.store;
 
-import java.util.function.Supplier;
 import reactor.core.publisher.Mono;
 
 /**
- * The result of transferring keys from one owner token to another.
+ * The result of transferring keys from one owner token to another. The previous holder waits for
+ * it, so a store emits it as soon as it knows the result of the release.
  *
  * @param released whether the previous token owned all keys and released them
- * @param grant the result of the acquisition for the next token
+ * @param grant the rest of the transfer, to which the locker subscribes once: it emits the result
+ *     of the acquisition for the next token, and fails like {@link LockStore#acquire}
  */
-public record Transfer(boolean released, Grant grant) {
+public record Transfer(boolean released, Mono<Grant> grant) {
 
-  /** A release, then an acquisition; in doubt if only the release took effect. */
-  static Mono<Transfer> inSteps(Mono<Boolean> release, Supplier<Mono<Grant>> acquisition) {
-    return release.flatMap(
-        released ->
-            acquisition
-                .get()
-                .map(grant -> new Transfer(released, grant))
-                .onErrorMap(
-                    StoreFailure.class,
-                    failure -> released ? failure.inDoubt() : failure.afterRefusedRelease()));
+  /**
+   * Creates the result of a transfer that is already complete.
+   *
+   * @param released whether the previous token owned all keys and released them
+   * @param grant the result of the acquisition for the next token
+   */
+  public Transfer(boolean released, Grant grant) {
+    this(released, Mono.just(grant));
   }
 }

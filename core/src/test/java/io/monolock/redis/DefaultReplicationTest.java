@@ -9,12 +9,17 @@ import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
 import io.monolock.Lock;
+import io.monolock.LockLostException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
-import io.monolock.store.StoreFailure;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
 import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Transfer;
+import io.monolock.store.Turn;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.CommandRecorder;
@@ -28,6 +33,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
@@ -35,10 +41,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Schedulers;
 
 /** With default settings, a grant waits for the replicas that the primary has. */
@@ -326,25 +334,81 @@ class DefaultReplicationTest {
     pair.replica().resume();
   }
 
-  @Test
-  void transferReportsALossAfterOneFailedWait() {
+  /** The replica stops too late for the store to know, and for longer than a scope waits. */
+  @ParameterizedTest
+  @CsvSource({
+    "false, 1, false",
+    "true, 1, false",
+    "false, 2, false",
+    "false, 1, true",
+    "true, 1, true"
+  })
+  void scopeReportsItsLossIfTheReplicaHangsJustBeforeTheRelease(
+      boolean fair, int permits, boolean isBehindOtherGrant) {
     ReplicaPair pair = pair();
-    RedisLockStore store = lockers.store(builder(pair.primary()).build());
-    LockKeys keys = LockKeys.of("key");
-    Duration ttl = Duration.ofHours(1);
+    RedisLockStore store = builder(pair.primary()).replicaTimeout(LIMIT.multipliedBy(2)).build();
+    ReactiveLocker locker =
+        lockers.build(
+            ReactiveLocker.builder(store)
+                .commandTimeout(LIMIT.multipliedBy(5))
+                .turn(Duration.ofHours(1)));
     get(store.warmUp());
-    get(store.acquire(keys, TOKEN, "", ttl, true));
-    pair.replica().pause();
-    // An unconfirmed write on the connection for grants, so that its next WAIT fails too.
-    get(store.acquire(LockKeys.of("other"), TOKEN, "", ttl, true).onErrorComplete());
+    LockOptions options = OPTIONS.fair(fair).permits(permits).weight(permits);
+    Sinks.One<String> work = Sinks.one();
+    // The scope gets its lock from a local holder, so the next waiter expects a transfer too.
+    // Reading a token rules out a local handoff.
+    Lock first = get(locker.acquire("key", options));
+    assertThat(first.token()).isNotEmpty();
+    CompletableFuture<String> token = new CompletableFuture<>();
+    CompletableFuture<String> scope =
+        locker
+            .withLock(
+                "key", options, lock -> work.asMono().doFirst(() -> token.complete(lock.token())))
+            .toFuture();
+    CompletableFuture<Lock> next = locker.acquire("key", options).toFuture();
+    get(first.release());
+    assertThat(token).succeedsWithin(LIMIT);
     pair.primary().command("DEL", "key");
+    pair.replica().pause();
+    if (isBehindOtherGrant) {
+      locker.tryAcquire("other", OPTIONS).onErrorComplete().subscribe();
+    }
 
-    assertThatExceptionOfType(StoreFailure.class)
-        .isThrownBy(
-            () -> get(store.transfer(keys, TOKEN, TOKEN.toLowerCase(Locale.ROOT), "", ttl, true)))
-        .matches(StoreFailure::isAfterRefusedRelease);
-    assertThat(pair.primary().commandAsLong("EXISTS", "key")).isZero();
+    work.tryEmitValue("done");
+
+    assertThat(scope)
+        .failsWithin(LIMIT)
+        .withThrowableThat()
+        .withCauseInstanceOf(LockLostException.class);
     pair.replica().resume();
+    assertThat(next).succeedsWithin(LIMIT);
+  }
+
+  @Test
+  void fairWaiterKeepsItsPlaceWhileTheReplicaHangs() {
+    ReplicaPair pair = pair();
+    RedisLockStore store = builder(pair.primary()).replicaTimeout(LIMIT.multipliedBy(2)).build();
+    ReactiveLocker locker = lockers.over(store, LIMIT.multipliedBy(5));
+    get(store.warmUp());
+    LockKeys keys = LockKeys.of("key");
+    LockStore fair = store.in(new Mode(1, true));
+    String next = TOKEN.toLowerCase(Locale.ROOT);
+    Duration ttl = Duration.ofHours(1);
+    get(fair.acquire(keys, TOKEN, "", ttl, false));
+    pair.replica().pause();
+    locker.tryAcquire("other", OPTIONS).onErrorComplete().subscribe();
+    await().atMost(LIMIT).until(() -> store.areReplicasLagging(keys));
+
+    Transfer transfer = get(fair.transfer(keys, TOKEN, next, "", ttl, false, new Turn(ttl, false)));
+
+    assertThat(transfer.released()).isTrue();
+    assertThat(pair.primary().commandAsString("GET", "key")).isEqualTo(next);
+    CompletableFuture<Grant> grant = transfer.grant().toFuture();
+    assertThat(grant).isNotDone();
+    pair.replica().resume();
+    assertThat(grant)
+        .succeedsWithin(LIMIT)
+        .isEqualTo(new Grant.Granted(true, OptionalLong.empty()));
   }
 
   @Test

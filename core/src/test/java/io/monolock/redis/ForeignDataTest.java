@@ -10,6 +10,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -52,7 +53,7 @@ class ForeignDataTest extends RedisStoreTestBase {
       assertThat(((Busy) type.acquire(store, keys, ALICE)).remaining().orElseThrow())
           .isGreaterThan(LONG);
       assertThat(result(view.acquire(keys, ALICE, "", LONG, true))).isInstanceOf(Busy.class);
-      assertThat(result(view.transfer(keys, ALICE, BOB, "", LONG, false)).grant())
+      assertThat(result(view.transfer(keys, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant)))
           .isInstanceOf(Busy.class);
       assertThat(result(view.extend(keys, ALICE, LONG))).isFalse();
       assertThat(result(view.remaining(keys, ALICE))).isZero();

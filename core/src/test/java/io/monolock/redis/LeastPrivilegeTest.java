@@ -17,6 +17,7 @@ import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -111,7 +112,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
         store.acquire(A, BOB, "", LONG, false),
         store.extend(AB, ALICE, LONG.multipliedBy(2)),
         store.remaining(AB, ALICE),
-        store.transfer(AB, ALICE, BOB, "", LONG, false),
+        store.transfer(AB, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant),
         store.release(A, BOB, LONG),
         store.release(AB, BOB, Duration.ZERO));
   }
@@ -119,7 +120,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
   private static List<Mono<?>> fencingCalls(RedisLockStore store) {
     return List.of(
         store.acquire(AB, ALICE, "", LONG, true),
-        store.transfer(AB, ALICE, BOB, "", LONG, true),
+        store.transfer(AB, ALICE, BOB, "", LONG, true).flatMap(Transfer::grant),
         store.raiseFence(AB, BOB, 1),
         store.release(AB, BOB, Duration.ZERO));
   }
@@ -135,7 +136,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
         shared.acquire(A, ALICE, "", LONG, true),
         shared.extend(AB, ALICE, LONG.multipliedBy(3)),
         shared.remaining(AB, ALICE),
-        permits.transfer(A, CAROL, BOB, "Bob", LONG, false),
+        permits.transfer(A, CAROL, BOB, "Bob", LONG, false).flatMap(Transfer::grant),
         permits.release(A, BOB, LONG),
         permits.release(A, BOB, Duration.ZERO),
         shared.release(AB, ALICE, Duration.ZERO));
@@ -150,7 +151,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
         fair.acquire(A, ALICE, "", LONG, false),
         fair.acquire(A, BOB, "", LONG, false, turn),
         fair.leave(A, BOB),
-        fair.transfer(A, ALICE, BOB, "", LONG, false, turn),
+        fair.transfer(A, ALICE, BOB, "", LONG, false, turn).flatMap(Transfer::grant),
         fair.release(A, BOB, Duration.ZERO));
   }
 

@@ -11,6 +11,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
+import io.monolock.store.Transfer;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -95,8 +96,8 @@ abstract class RedisStoreTestBase {
         store.acquire(keys, ALICE, "", LONG, true),
         store.extend(keys, ALICE, LONG),
         store.remaining(keys, ALICE),
-        store.transfer(keys, ALICE, BOB, "", LONG, false),
-        store.transfer(keys, BOB, ALICE, "", LONG, true),
+        store.transfer(keys, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant),
+        store.transfer(keys, BOB, ALICE, "", LONG, true).flatMap(Transfer::grant),
         store.raiseFence(keys, ALICE, 1),
         store.release(keys, ALICE, LONG),
         store.release(keys, ALICE, Duration.ZERO),
@@ -111,7 +112,7 @@ abstract class RedisStoreTestBase {
         permits.acquire(LockKeys.of(keys.asList().get(0)), ALICE, "", LONG, true),
         permits.extend(keys, ALICE, LONG),
         permits.remaining(keys, ALICE),
-        permits.transfer(keys, ALICE, BOB, "", LONG, false),
+        permits.transfer(keys, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant),
         permits.release(keys, BOB, LONG),
         permits.release(keys, BOB, Duration.ZERO));
   }

@@ -23,6 +23,7 @@ import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import io.monolock.test.CommandRecorder;
 import io.monolock.test.RedisCluster;
@@ -212,7 +213,9 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     acquire(store(1, LONG_WAIT), A, ALICE);
     pair.cutReplication();
 
-    assertThat(failure(store.transfer(A, ALICE, BOB, "", LONG, false)).reason())
+    assertThat(
+            failure(store.transfer(A, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant))
+                .reason())
         .isEqualTo(Reason.NOT_REPLICATED);
     assertThat(result(store.release(A, BOB, Duration.ZERO))).isTrue();
     pair.mendReplication();

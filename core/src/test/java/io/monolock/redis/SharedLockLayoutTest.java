@@ -12,6 +12,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Transfer;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -211,7 +212,10 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
             shared.extend(B, ALICE, LONG),
             shared.remaining(B, ALICE),
             shared.release(B, ALICE, Duration.ZERO),
-            store.in(new Mode(2, false)).transfer(B, ALICE, BOB, "", LONG, false))) {
+            store
+                .in(new Mode(2, false))
+                .transfer(B, ALICE, BOB, "", LONG, false)
+                .flatMap(Transfer::grant))) {
       assertThat(failure(call).reason()).isEqualTo(Reason.MISUSE);
     }
     assertThat(keys()).containsExactly("lock:b");

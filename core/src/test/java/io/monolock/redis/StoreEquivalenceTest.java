@@ -136,7 +136,7 @@ class StoreEquivalenceTest extends RedisStoreTestBase {
           ? "granted fenced " + granted.fresh()
           : "granted " + granted.fresh() + granted.awaited();
     } else if (result instanceof Transfer transfer) {
-      return "transfer " + transfer.released() + " " + describe(transfer.grant());
+      return "transfer " + transfer.released() + " " + outcome(transfer.grant());
     } else if (result instanceof Holder holder) {
       return holder.metadata() + " " + holder.remaining().map(StoreEquivalenceTest::minutes);
     } else if (result instanceof Optional<?> optional) {

@@ -8,6 +8,7 @@ import io.monolock.store.Grant.Granted;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.Transfer;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -162,7 +163,7 @@ class WireFormatTest extends RedisStoreTestBase {
         .isEqualTo(new Granted(true, OptionalLong.of(ahead + 1)));
     assertThat(result(store.acquire(AB, ALICE, "", LONG, true)))
         .isEqualTo(new Granted(false, OptionalLong.of(ahead + 1)));
-    assertThat(result(store.transfer(AB, ALICE, BOB, "", LONG, true)).grant())
+    assertThat(result(store.transfer(AB, ALICE, BOB, "", LONG, true).flatMap(Transfer::grant)))
         .isEqualTo(new Granted(true, OptionalLong.of(ahead + 2)));
   }
 

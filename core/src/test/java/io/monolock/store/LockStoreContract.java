@@ -77,7 +77,7 @@ public interface LockStoreContract {
         "primaryChanges");
   }
 
-  private <T> T result(Mono<T> call) {
+  private static <T> T result(Mono<T> call) {
     return call.single().block(Duration.ofSeconds(20));
   }
 
@@ -109,8 +109,27 @@ public interface LockStoreContract {
     return result(store().remaining(keys, token));
   }
 
-  private Transfer transfer(LockKeys keys, String from, String to, boolean isFenced) {
-    return result(store().transfer(keys, from, to, "", LONG, isFenced));
+  /**
+   * Both results of a transfer.
+   *
+   * @param released whether the previous holder owned all keys
+   * @param grant the result for the next holder
+   */
+  record CompletedTransfer(boolean released, Grant grant) {}
+
+  /**
+   * Runs a transfer to its end, as a locker does.
+   *
+   * @param transfer the store's call
+   * @return both results
+   */
+  static CompletedTransfer completed(Mono<Transfer> transfer) {
+    Transfer first = result(transfer);
+    return new CompletedTransfer(first.released(), result(first.grant()));
+  }
+
+  private CompletedTransfer transfer(LockKeys keys, String from, String to, boolean isFenced) {
+    return completed(store().transfer(keys, from, to, "", LONG, isFenced));
   }
 
   private Optional<Holder> inspect(LockKeys key) {
@@ -435,8 +454,8 @@ public interface LockStoreContract {
   @Test
   default void transferMovesAllKeysToNewToken() {
     result(store().acquire(AB, ALICE, "Alice's", LONGER, false));
-    Transfer transfer = result(store().transfer(AB, ALICE, BOB, "Bob's", LONG, false));
-    assertThat(transfer).isEqualTo(new Transfer(true, fresh()));
+    CompletedTransfer transfer = completed(store().transfer(AB, ALICE, BOB, "Bob's", LONG, false));
+    assertThat(transfer).isEqualTo(new CompletedTransfer(true, fresh()));
     assertThat(remaining(A, ALICE)).isZero();
     assertAbout(LONG, remaining(AB, BOB));
     assertThat(inspect(B).orElseThrow().metadata()).contains("Bob's");
@@ -446,20 +465,21 @@ public interface LockStoreContract {
   default void repeatedTransferIsGrantedAgain() {
     acquire(AB, ALICE, LONG);
     transfer(AB, ALICE, BOB, false);
-    assertThat(transfer(AB, ALICE, BOB, false)).isEqualTo(new Transfer(false, reentered()));
+    assertThat(transfer(AB, ALICE, BOB, false))
+        .isEqualTo(new CompletedTransfer(false, reentered()));
     assertAbout(LONG, remaining(AB, BOB));
   }
 
   @Test
   default void transferOfFreeKeysIsGranted() {
-    assertThat(transfer(AB, ALICE, BOB, false)).isEqualTo(new Transfer(false, fresh()));
+    assertThat(transfer(AB, ALICE, BOB, false)).isEqualTo(new CompletedTransfer(false, fresh()));
     assertAbout(LONG, remaining(AB, BOB));
   }
 
   @Test
   default void transferOfKeysHeldByOtherTokenIsBusy() {
     acquire(AB, ALICE_TOO, LONGER);
-    Transfer transfer = transfer(AB, ALICE, BOB, false);
+    CompletedTransfer transfer = transfer(AB, ALICE, BOB, false);
     assertThat(transfer.released()).isFalse();
     assertBusy(LONGER, transfer.grant());
     assertAbout(LONGER, remaining(AB, ALICE_TOO));
@@ -468,7 +488,7 @@ public interface LockStoreContract {
   @Test
   default void transferOfPartlyHeldKeysIsBusy() {
     acquire(A, ALICE, LONG);
-    Transfer transfer = transfer(AB, ALICE, BOB, true);
+    CompletedTransfer transfer = transfer(AB, ALICE, BOB, true);
     assertThat(transfer.released()).isFalse();
     assertBusy(LONG, transfer.grant());
     assertAbout(LONG, remaining(A, ALICE));

@@ -10,11 +10,13 @@ import static io.monolock.store.LockStoreContract.BOB;
 import static io.monolock.store.LockStoreContract.LONG;
 import static io.monolock.store.LockStoreContract.LONGER;
 import static io.monolock.store.LockStoreContract.SHORT;
+import static io.monolock.store.LockStoreContract.completed;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
+import io.monolock.store.LockStoreContract.CompletedTransfer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -193,15 +195,16 @@ public interface PermitsContract {
   default void transferMovesExactlyOnePermit() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, LONGER);
-    Transfer transfer = result(permits(2).transfer(A, ALICE, BOB, "Bob's", LONG, false));
-    assertThat(transfer).isEqualTo(new Transfer(true, fresh()));
+    CompletedTransfer transfer =
+        completed(permits(2).transfer(A, ALICE, BOB, "Bob's", LONG, false));
+    assertThat(transfer).isEqualTo(new CompletedTransfer(true, fresh()));
     assertThat(holders().stream().map(Holder::metadata))
         .containsExactly(Optional.of(""), Optional.of("Bob's"));
     assertThat(result(permits(2).remaining(A, ALICE))).isZero();
     assertAbout(LONG, result(permits(2).remaining(A, BOB)));
 
-    assertThat(result(permits(2).transfer(A, ALICE, BOB, "Bob's", LONG, false)))
-        .isEqualTo(new Transfer(false, reentered()));
+    assertThat(completed(permits(2).transfer(A, ALICE, BOB, "Bob's", LONG, false)))
+        .isEqualTo(new CompletedTransfer(false, reentered()));
     assertThat(holders()).hasSize(2);
   }
 
@@ -209,7 +212,7 @@ public interface PermitsContract {
   default void transferToPermitHolderDoesNotShortenItsTtl() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, BOB, LONGER);
-    assertThat(result(permits(2).transfer(A, ALICE, BOB, "", SHORT, false)).released()).isTrue();
+    assertThat(completed(permits(2).transfer(A, ALICE, BOB, "", SHORT, false)).released()).isTrue();
     assertAbout(LONGER, result(permits(2).remaining(A, BOB)));
   }
 
@@ -218,7 +221,7 @@ public interface PermitsContract {
     acquire(permits(3), A, ALICE, LONG);
     acquire(permits(3), A, ALICE_TOO, LONG);
     acquire(permits(3), A, "Carol_Carol_Carol_Caro", LONG);
-    Transfer transfer = result(permits(2).transfer(A, ALICE, BOB, "", LONG, false));
+    CompletedTransfer transfer = completed(permits(2).transfer(A, ALICE, BOB, "", LONG, false));
     assertThat(transfer.released()).isTrue();
     assertBusy(LONG, true, transfer.grant());
     assertThat(result(permits(2).remaining(A, BOB))).isZero();
@@ -227,11 +230,11 @@ public interface PermitsContract {
 
   @Test
   default void transferOfLostPermitActsAsAcquisition() {
-    assertThat(result(permits(2).transfer(A, ALICE, BOB, "", LONG, false)))
-        .isEqualTo(new Transfer(false, fresh()));
+    assertThat(completed(permits(2).transfer(A, ALICE, BOB, "", LONG, false)))
+        .isEqualTo(new CompletedTransfer(false, fresh()));
     acquire(permits(2), A, ALICE_TOO, LONG);
-    Transfer refused =
-        result(permits(2).transfer(A, ALICE, "Carol_Carol_Carol_Caro", "", LONG, false));
+    CompletedTransfer refused =
+        completed(permits(2).transfer(A, ALICE, "Carol_Carol_Carol_Caro", "", LONG, false));
     assertThat(refused.released()).isFalse();
     assertThat(refused.grant()).isInstanceOf(Busy.class);
   }

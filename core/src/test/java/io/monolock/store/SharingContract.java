@@ -11,12 +11,14 @@ import static io.monolock.store.LockStoreContract.LONG;
 import static io.monolock.store.LockStoreContract.LONGER;
 import static io.monolock.store.LockStoreContract.SHORT;
 import static io.monolock.store.LockStoreContract.SHORTEST;
+import static io.monolock.store.LockStoreContract.completed;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
+import io.monolock.store.LockStoreContract.CompletedTransfer;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
@@ -304,8 +306,8 @@ public interface SharingContract {
   @Test
   default void transferBetweenReadersIsGranted() {
     acquireShared(A, ALICE, LONG);
-    Transfer transfer = result(shared().transfer(A, ALICE, BOB, "", LONGER, false));
-    assertThat(transfer).isEqualTo(new Transfer(true, fresh()));
+    CompletedTransfer transfer = completed(shared().transfer(A, ALICE, BOB, "", LONGER, false));
+    assertThat(transfer).isEqualTo(new CompletedTransfer(true, fresh()));
     assertThat(remaining(A, ALICE)).isZero();
     assertAbout(LONGER, remaining(A, BOB));
   }

@@ -9,12 +9,14 @@ import static io.monolock.store.LockStoreContract.B;
 import static io.monolock.store.LockStoreContract.BOB;
 import static io.monolock.store.LockStoreContract.LONG;
 import static io.monolock.store.LockStoreContract.LONGER;
+import static io.monolock.store.LockStoreContract.completed;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
+import io.monolock.store.LockStoreContract.CompletedTransfer;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
@@ -232,7 +234,7 @@ public interface TurnsContract {
     release(fair(), A, ALICE);
     long second = acquireFenced(BOB);
     assertThat(second).isGreaterThan(first);
-    Transfer transfer = result(fair().transfer(A, BOB, CAROL, "", LONG, true, turn(1)));
+    CompletedTransfer transfer = completed(fair().transfer(A, BOB, CAROL, "", LONG, true, turn(1)));
     assertThat(((Granted) transfer.grant()).fencingToken().orElseThrow()).isGreaterThan(second);
   }
 
@@ -378,7 +380,8 @@ public interface TurnsContract {
   default void transferToOldestWaiterIsGranted() {
     attempt(fair(), A, ALICE);
     attempt(fair(), A, BOB, 10);
-    Transfer transfer = result(fair().transfer(A, ALICE, CAROL, "", LONG, false, turn(20)));
+    CompletedTransfer transfer =
+        completed(fair().transfer(A, ALICE, CAROL, "", LONG, false, turn(20)));
     assertThat(transfer.released()).isTrue();
     assertGranted(transfer.grant());
     assertThat(result(fair().remaining(A, CAROL))).isPositive();
@@ -388,7 +391,8 @@ public interface TurnsContract {
   default void transferToYoungerWaiterReleasesKeysAndQueuesWaiter() {
     attempt(fair(), A, ALICE);
     attempt(fair(), A, BOB, 20);
-    Transfer transfer = result(fair().transfer(A, ALICE, CAROL, "", LONG, false, turn(10)));
+    CompletedTransfer transfer =
+        completed(fair().transfer(A, ALICE, CAROL, "", LONG, false, turn(10)));
     assertThat(transfer.released()).isTrue();
     assertAhead(1, transfer.grant());
     assertThat(result(fair().remaining(A, CAROL))).isZero();
@@ -400,7 +404,8 @@ public interface TurnsContract {
   @Test
   default void transferOfLostKeysActsAsAttempt() {
     attempt(fair(), A, ALICE);
-    Transfer transfer = result(fair().transfer(A, BOB, CAROL, "", LONG, false, turn(10)));
+    CompletedTransfer transfer =
+        completed(fair().transfer(A, BOB, CAROL, "", LONG, false, turn(10)));
     assertThat(transfer.released()).isFalse();
     assertAhead(0, transfer.grant());
     assertAhead(1, attempt(fair(), A, BOB, 5));
@@ -411,12 +416,14 @@ public interface TurnsContract {
     attempt(permits(2), A, ALICE);
     attempt(permits(2), A, ALICE_TOO);
     attempt(permits(2), A, BOB, 20);
-    Transfer late = result(permits(2).transfer(A, ALICE, CAROL, "", LONG, false, turn(10)));
+    CompletedTransfer late =
+        completed(permits(2).transfer(A, ALICE, CAROL, "", LONG, false, turn(10)));
     assertThat(late.released()).isTrue();
     assertAhead(1, late.grant());
     assertGranted(attempt(permits(2), A, BOB, 20));
 
-    Transfer first = result(permits(2).transfer(A, BOB, CAROL, "", LONG, false, turn(10)));
+    CompletedTransfer first =
+        completed(permits(2).transfer(A, BOB, CAROL, "", LONG, false, turn(10)));
     assertThat(first.released()).isTrue();
     assertGranted(first.grant());
   }
@@ -425,11 +432,13 @@ public interface TurnsContract {
   default void transferBetweenReadersRespectsFifoOrder() {
     attempt(shared(), A, ALICE);
     assertAhead(0, attempt(fair(), A, BOB, 10));
-    Transfer late = result(shared().transfer(A, ALICE, CAROL, "", LONG, false, turn(5)));
+    CompletedTransfer late =
+        completed(shared().transfer(A, ALICE, CAROL, "", LONG, false, turn(5)));
     assertAhead(1, late.grant());
     leave(A, CAROL);
 
-    Transfer first = result(shared().transfer(A, ALICE, ALICE_TOO, "", LONG, false, turn(20)));
+    CompletedTransfer first =
+        completed(shared().transfer(A, ALICE, ALICE_TOO, "", LONG, false, turn(20)));
     assertGranted(first.grant());
   }
 
@@ -439,7 +448,8 @@ public interface TurnsContract {
     attempt(permits(2), A, BOB);
     assertAhead(0, attempt(permits(2), A, CAROL, 20));
 
-    Transfer transfer = result(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10)));
+    CompletedTransfer transfer =
+        completed(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10)));
 
     assertThat(transfer.released()).isTrue();
     assertThat(transfer.grant())
@@ -453,7 +463,7 @@ public interface TurnsContract {
   default void transferToPermitHolderIsGrantedAboveLimit() {
     List.of(ALICE, ALICE_TOO, BOB, CAROL).forEach(token -> attempt(permits(4), A, token));
 
-    assertGranted(result(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10))).grant());
+    assertGranted(completed(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10))).grant());
 
     assertGranted(attempt(permits(4), A, ALICE));
   }

@@ -8,9 +8,11 @@ import static io.monolock.store.LockStoreContract.B;
 import static io.monolock.store.LockStoreContract.BOB;
 import static io.monolock.store.LockStoreContract.LONG;
 import static io.monolock.store.LockStoreContract.LONGER;
+import static io.monolock.store.LockStoreContract.completed;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import io.monolock.store.LockStoreContract.CompletedTransfer;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.stream.IntStream;
@@ -146,10 +148,11 @@ public interface WeightsContract {
     tryAcquire(ALICE, 5, LONG);
     tryAcquire(token(1), 3, LONG);
 
-    assertThat(result(weightedView(7, 10).transfer(A, ALICE, BOB, "", LONG, false)).grant())
+    assertThat(completed(weightedView(7, 10).transfer(A, ALICE, BOB, "", LONG, false)).grant())
         .isInstanceOf(Grant.Granted.class);
     assertThat(freePermits(A)).isZero();
-    Transfer tooHeavy = result(weightedView(8, 10).transfer(A, BOB, ALICE, "", LONG, false));
+    CompletedTransfer tooHeavy =
+        completed(weightedView(8, 10).transfer(A, BOB, ALICE, "", LONG, false));
     assertThat(tooHeavy.released()).isTrue();
     assertThat(tooHeavy.grant()).isInstanceOf(Grant.Busy.class);
     assertThat(freePermits(A)).isEqualTo(7);

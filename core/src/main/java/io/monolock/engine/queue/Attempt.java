@@ -280,39 +280,17 @@ final class Attempt extends LeaseCommand<Grant> {
     return new DirectMono<>(
         subscriber -> {
           try {
-            (store.areReplicasLagging(keys()) ? inTwoCalls(release) : inOneCall(release))
+            transfer(release.lease().token())
+                .single()
+                .doOnNext(transfer -> release.onNext(transfer.released()))
+                .doOnError(release::onError)
+                .flatMap(Transfer::grant)
                 .subscribe(subscriber);
           } catch (Throwable e) {
             release.onError(e);
             throw e;
           }
         });
-  }
-
-  private Mono<Grant> inOneCall(LeaseCommand<Boolean> release) {
-    return transfer(release.lease().token())
-        .single()
-        .doOnNext(transfer -> release.onNext(transfer.released()))
-        .doOnError(error -> onTransferFailed(release, error))
-        .map(Transfer::grant);
-  }
-
-  /** The previous holder then need not wait for the replicas to confirm the grant. */
-  private Mono<Grant> inTwoCalls(LeaseCommand<Boolean> release) {
-    return store
-        .release(keys(), release.lease().token(), Duration.ZERO)
-        .single()
-        .doOnNext(release::onNext)
-        .doOnError(release::onError)
-        .then(Mono.defer(this::acquire));
-  }
-
-  private static void onTransferFailed(LeaseCommand<Boolean> release, Throwable error) {
-    if (error instanceof StoreFailure failure && failure.isAfterRefusedRelease()) {
-      release.onNext(false);
-    } else {
-      release.onError(error);
-    }
   }
 
   private Mono<Transfer> transfer(String from) {

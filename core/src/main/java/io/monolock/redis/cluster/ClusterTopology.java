@@ -156,9 +156,9 @@ public final class ClusterTopology implements Topology {
   }
 
   @Override
-  public boolean areReplicasLagging(String key) {
+  public @Nullable RedisNode serverOf(String key) {
     ClusterMonitor.Primary primary = monitor.owner(HashSlots.of(key));
-    return primary != null && primary.node().areReplicasLagging(key);
+    return primary == null ? null : primary.node();
   }
 
   @Override

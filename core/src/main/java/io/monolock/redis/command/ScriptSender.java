@@ -19,6 +19,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -131,15 +132,6 @@ public final class ScriptSender {
         replies -> replies.unconfirmed == null && replies.all.stream().anyMatch(Reply::isGranted));
   }
 
-  /** Runs a script that returns 1, on the connection of transfers so that it stays behind them. */
-  public Mono<Boolean> isDoneAfterTransfer(LuaScript script, String[] names, String... args) {
-    return transport.runGrant(
-        new ScriptRequest(script, INTEGER, names, args),
-        false,
-        reply -> false,
-        (reply, unconfirmed) -> isOne(reply));
-  }
-
   /** Tracks tickets. */
   public Mono<TicketState> track(List<String> tickets) {
     return transport.run(
@@ -210,43 +202,56 @@ public final class ScriptSender {
     return all;
   }
 
-  /** Sends a transfer, followed by the acquisition if the current holder does not hold all keys. */
+  /**
+   * Sends a transfer.
+   *
+   * <p>If grants wait for replicas, it is sent like a release, so that no {@code WAIT} delays the
+   * current holder's result. Its grant is then confirmed by acquiring the keys again, because
+   * {@code WAIT} covers only the writes up to the last one of its own connection.
+   *
+   * @param onReply receives the next holder's reply, unless the current one lacks a key
+   * @param acquisition follows if the current holder lacks a key
+   * @param reentry acquires keys that the next holder already has
+   */
   public Mono<Transfer> transfer(
-      @Nullable Listener waiter,
       GrantScripts scripts,
       String[] names,
-      boolean fenced,
+      ScriptArgs args,
+      Function<Reply, Grant> onReply,
       Supplier<Mono<Grant>> acquisition,
-      ScriptArgs args) {
+      Supplier<Mono<Grant>> reentry) {
     ScriptRequest request =
         new ScriptRequest(scripts.transfer, scripts.type, names, args.toArray());
-    return transport
-        .watch(names[0], true, runTransfer(request), Reply::isGranted)
-        .flatMap(
-            reply ->
-                reply.isNotHeld()
-                    ? acquisition
-                        .get()
-                        .map(grant -> new Transfer(false, grant))
-                        .onErrorMap(StoreFailure.class, StoreFailure::afterRefusedRelease)
-                    : Mono.just(new Transfer(true, report(reply, waiter, false).grant(fenced))));
+    return Mono.defer(
+        () -> {
+          boolean confirmsLater = transport.awaitsReplicas(names[0]);
+          Mono<Reply> call =
+              confirmsLater
+                  ? transport.run(request, false, Reply::decode)
+                  : transport.runGrant(
+                      request,
+                      false,
+                      ScriptReplies::isGrant,
+                      (reply, unconfirmed) -> Reply.decode(reply).unless(unconfirmed));
+          return transport
+              .watch(names[0], true, call, reply -> reply.isGranted() && !confirmsLater)
+              .map(
+                  reply -> {
+                    if (reply.isNotHeld()) {
+                      return new Transfer(false, Mono.defer(acquisition));
+                    }
+                    Grant grant = onReply.apply(reply);
+                    return confirmsLater && reply.isGranted()
+                        ? new Transfer(true, confirm(grant, reentry))
+                        : new Transfer(true, grant);
+                  });
+        });
   }
 
-  /**
-   * The acquisition after a refused release could only follow this call's {@code WAIT}. If that
-   * fails, the former holder must learn of its loss without waiting for a second one.
-   */
-  private Mono<Reply> runTransfer(ScriptRequest request) {
-    return transport.runGrant(
-        request,
-        false,
-        raw -> ScriptReplies.isGrant(raw) || Reply.decode(raw).isNotHeld(),
-        (raw, unconfirmed) -> {
-          Reply reply = Reply.decode(raw).unless(unconfirmed);
-          if (unconfirmed != null) {
-            throw unconfirmed.afterRefusedRelease();
-          }
-          return report(reply, null, false);
-        });
+  /** Emits the first grant, which knows more than a repeated one, unless its keys are gone. */
+  private static Mono<Grant> confirm(Grant first, Supplier<Mono<Grant>> reentry) {
+    return Mono.defer(reentry)
+        .map(again -> again instanceof Grant.Granted granted && !granted.fresh() ? first : again)
+        .onErrorMap(StoreFailure.class, StoreFailure::halfDone);
   }
 }

@@ -62,6 +62,11 @@ public interface ScriptTransport {
     return acquisition;
   }
 
+  /** Returns whether grants on the key's server currently wait for replicas. */
+  default boolean awaitsReplicas(String key) {
+    return false;
+  }
+
   /** Leaves the loss of grants in a failover or restart to a quorum. */
   default void becomeMember() {}
 

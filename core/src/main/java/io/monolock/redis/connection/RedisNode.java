@@ -229,8 +229,17 @@ public final class RedisNode implements Topology {
   }
 
   @Override
-  public boolean areReplicasLagging(String key) {
+  public RedisNode serverOf(String key) {
+    return this;
+  }
+
+  /** See {@code LockStore.areReplicasLagging}. */
+  public boolean areReplicasLagging() {
     return watch.areReplicasLagging();
+  }
+
+  public boolean awaitsReplicas() {
+    return watch.awaitsReplicas();
   }
 
   @Override

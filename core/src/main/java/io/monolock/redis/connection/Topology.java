@@ -38,8 +38,8 @@ public interface Topology {
   /** Returns the connections for parked attempts to a key's server, or null if it is unknown. */
   @Nullable ParkingConnections parking(String key);
 
-  /** See {@code LockStore.areReplicasLagging}. */
-  boolean areReplicasLagging(String key);
+  /** Returns the server that has a key, or null if that is not known yet. */
+  @Nullable RedisNode serverOf(String key);
 
   /** Opens the connections that calls need first. */
   Mono<Void> warmUp();

@@ -174,8 +174,8 @@ public final class PrimaryTopology implements Topology, ConnectionFactory {
   }
 
   @Override
-  public boolean areReplicasLagging(String key) {
-    return node.areReplicasLagging(key);
+  public RedisNode serverOf(String key) {
+    return node;
   }
 
   @Override

@@ -132,7 +132,7 @@ final class ParkedAttempts {
   /** Ends the wait of the token's parked attempt, if it has one. */
   void unpark(LockKeys keys, String token) {
     if (parkedTokens.remove(token)) {
-      send(false, PUSH, scripts.keyNames().auxiliaryOf(keys, ownList(token)));
+      send(PUSH, scripts.keyNames().auxiliaryOf(keys, ownList(token)));
     }
   }
 
@@ -141,46 +141,27 @@ final class ParkedAttempts {
    *
    * @param released the number of holders that leave
    */
-  <T> Mono<T> signalAfter(Mono<T> release, LockKeys keys, int permits, int released) {
-    return signalAfter(release, false, keys, permits, released);
-  }
-
-  /** Follows a transfer with a signal, because it only releases if another waiter is first. */
-  <T> Mono<T> signalAfterTransfer(Mono<T> transfer, LockKeys keys, int permits) {
-    return signalAfter(transfer, true, keys, permits, 1);
-  }
-
-  private <T> Mono<T> signalAfter(
-      Mono<T> call, boolean isTransfer, LockKeys keys, int permits, int released) {
+  <T> Mono<T> signalAfter(Mono<T> call, LockKeys keys, int permits, int released) {
     return hasParked && permits != Mode.UNLIMITED && hasRecentlyParked(keys)
-        ? call.mergeWith(Mono.fromRunnable(() -> signal(isTransfer, keys, permits, released)))
-            .single()
+        ? call.mergeWith(Mono.fromRunnable(() -> signal(keys, permits, released))).single()
         : call;
   }
 
-  private void signal(boolean afterTransfer, LockKeys keys, int permits, int released) {
+  private void signal(LockKeys keys, int permits, int released) {
     if (permits == 1) {
-      send(afterTransfer, PUSH, scripts.keyNames().auxiliaryOf(keys, SIGNAL));
+      send(PUSH, scripts.keyNames().auxiliaryOf(keys, SIGNAL));
     } else {
       ScriptArgs args =
           PUSH_PERMITS
               .args()
               .with("permits", Integer.toString(permits))
               .with("released", Integer.toString(released));
-      send(
-          afterTransfer,
-          PUSH_PERMITS,
-          scripts.keyNames().auxiliaryOf(keys, PUSH_PERMITS_KEYS),
-          args.toArray());
+      send(PUSH_PERMITS, scripts.keyNames().auxiliaryOf(keys, PUSH_PERMITS_KEYS), args.toArray());
     }
   }
 
-  private void send(boolean afterTransfer, LuaScript script, String[] names, String... args) {
-    Mono<Boolean> signal =
-        afterTransfer
-            ? scripts.isDoneAfterTransfer(script, names, args)
-            : scripts.isDone(script, names, args);
-    Disposable unused = signal.subscribe(null, this::onFailure);
+  private void send(LuaScript script, String[] names, String... args) {
+    Disposable unused = scripts.isDone(script, names, args).subscribe(null, this::onFailure);
   }
 
   private synchronized void remember(LockKeys keys) {

@@ -180,18 +180,32 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
     return Mono.defer(
         () -> {
           Admission unused = admit(next, null);
+          QueueWatch watch = watch(next, register(next));
           Mono<Transfer> call =
-              scripts
-                  .transfer(
-                      watch(next, register(next)),
-                      grants,
-                      names(next),
-                      next.fenced,
-                      () -> acquire(next),
-                      args(next).with("from", from))
-                  .doOnNext(transfer -> onAnswer(next, transfer.grant()));
-          return queues.parked.signalAfterTransfer(call, next.keys, maxHolders());
+              scripts.transfer(
+                  grants,
+                  names(next),
+                  args(next).with("from", from),
+                  reply -> onTransferReply(next, watch, reply),
+                  () -> acquire(next),
+                  () -> reenter(next));
+          return queues.parked.signalAfter(call, next.keys, maxHolders(), 1);
         });
+  }
+
+  private Grant onTransferReply(Request next, @Nullable QueueWatch watch, Reply reply) {
+    if (watch != null) {
+      watch.onReply(reply, false);
+    }
+    return onAnswer(next, reply);
+  }
+
+  /** A holder has left the queue, and needs neither an entry nor wake-ups. */
+  private Mono<Grant> reenter(Request next) {
+    Request holder = new Request(next.keys, next.token, next.metadata, next.ttl, next.fenced, null);
+    return scripts
+        .acquire(null, grants, names(holder), args(holder))
+        .map(reply -> reply.grant(holder.fenced));
   }
 
   private WakeUps.@Nullable Attempt register(Request request) {
@@ -216,16 +230,15 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
     } else if (!reply.isGranted()) {
       onRefused(request, reply);
     }
-    Grant grant = reply.grant(request.fenced);
-    onAnswer(request, grant);
-    return grant;
+    return onAnswer(request, reply);
   }
 
-  private void onAnswer(Request request, Grant grant) {
-    if (gate != null && request.turn != null && grant instanceof Grant.Granted) {
+  private Grant onAnswer(Request request, Reply reply) {
+    if (gate != null && request.turn != null && reply.isGranted()) {
       gate.granted(request.keys, request.token);
       queues.parked.unpark(request.keys, request.token);
     }
+    return reply.grant(request.fenced);
   }
 
   private @Nullable QueueWatch watch(Request request, WakeUps.@Nullable Attempt attempt) {

@@ -28,6 +28,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -221,13 +222,14 @@ public final class ScriptStore implements LockStore {
   @Override
   public Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
+    Supplier<Mono<Grant>> acquisition = () -> acquire(keys, to, metadata, ttl, fenced);
     return scripts.transfer(
-        null,
         GRANTS,
         names(keys, fenced),
-        fenced,
-        () -> acquire(keys, to, metadata, ttl, fenced),
-        grantArgs(GRANTS.transfer(), to, metadata, ttl, fenced).with("from", from));
+        grantArgs(GRANTS.transfer(), to, metadata, ttl, fenced).with("from", from),
+        reply -> reply.grant(fenced),
+        acquisition,
+        acquisition);
   }
 
   @Override

@@ -8,8 +8,8 @@ import io.monolock.store.LockStore;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import java.time.Duration;
-import java.util.function.Function;
 import reactor.core.publisher.Mono;
+import reactor.util.context.ContextView;
 
 /** Sits between a locker and its store, and records the {@link Attempts}. */
 public final class AttemptRecorder extends ForwardingLockStore {
@@ -31,21 +31,19 @@ public final class AttemptRecorder extends ForwardingLockStore {
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return recorded(store.acquire(keys, token, metadata, ttl, fenced), keys, token, grant -> grant);
+    return recorded(store.acquire(keys, token, metadata, ttl, fenced), keys, token);
   }
 
   @Override
   public Mono<Grant> acquire(
       LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return recorded(
-        store.acquire(keys, token, metadata, ttl, fenced, turn), keys, token, grant -> grant);
+    return recorded(store.acquire(keys, token, metadata, ttl, fenced, turn), keys, token);
   }
 
   @Override
   public Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return recorded(
-        store.transfer(keys, from, to, metadata, ttl, fenced), keys, to, Transfer::grant);
+    return recordedTransfer(store.transfer(keys, from, to, metadata, ttl, fenced), keys, to);
   }
 
   @Override
@@ -57,20 +55,33 @@ public final class AttemptRecorder extends ForwardingLockStore {
       Duration ttl,
       boolean fenced,
       Turn next) {
-    return recorded(
-        store.transfer(keys, from, to, metadata, ttl, fenced, next), keys, to, Transfer::grant);
+    return recordedTransfer(store.transfer(keys, from, to, metadata, ttl, fenced, next), keys, to);
   }
 
-  private <T> Mono<T> recorded(
-      Mono<T> response, LockKeys keys, String token, Function<T, Grant> grant) {
+  private Mono<Grant> recorded(Mono<Grant> response, LockKeys keys, String token) {
+    return Mono.deferContextual(context -> ending(start(context, keys, token), response));
+  }
+
+  private Mono<Transfer> recordedTransfer(Mono<Transfer> response, LockKeys keys, String token) {
     return Mono.deferContextual(
         context -> {
-          Attempt attempt =
-              new Attempt(context.get(Call.class), keys, checker.world.now(), commandTimeout);
-          checker.attempts.add(attempt, token);
+          Attempt attempt = start(context, keys, token);
           return response
-              .doOnNext(value -> attempt.onResponse(grant.apply(value), checker.world.now()))
+              .map(first -> new Transfer(first.released(), ending(attempt, first.grant())))
               .doOnError(error -> attempt.onError(error, checker.world.now()));
         });
+  }
+
+  private Attempt start(ContextView context, LockKeys keys, String token) {
+    Attempt attempt =
+        new Attempt(context.get(Call.class), keys, checker.world.now(), commandTimeout);
+    checker.attempts.add(attempt, token);
+    return attempt;
+  }
+
+  private Mono<Grant> ending(Attempt attempt, Mono<Grant> response) {
+    return response
+        .doOnNext(grant -> attempt.onResponse(grant, checker.world.now()))
+        .doOnError(error -> attempt.onError(error, checker.world.now()));
   }
 }

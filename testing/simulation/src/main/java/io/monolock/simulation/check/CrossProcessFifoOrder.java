@@ -8,7 +8,6 @@ import io.monolock.simulation.world.SimulatedProcess;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Mode;
-import io.monolock.store.Transfer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -76,8 +75,7 @@ final class CrossProcessFifoOrder extends Invariant {
     if (command.kind() == Command.Kind.FORCE_RELEASE && Boolean.TRUE.equals(result)) {
       command.keys().asList().forEach(key -> forcedAt.put(key, checker.world.now()));
     }
-    Object grant = result instanceof Transfer transfer ? transfer.grant() : result;
-    if (grant instanceof Grant.Busy && command.permits() > 1) {
+    if (result instanceof Grant.Busy && command.permits() > 1) {
       for (String key : command.keys().asList()) {
         permitRefusedAt.put(new QueueId(command.process(), LockKeys.of(key)), checker.world.now());
       }

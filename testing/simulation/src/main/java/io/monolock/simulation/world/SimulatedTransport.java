@@ -63,6 +63,11 @@ final class SimulatedTransport implements ScriptTransport {
   }
 
   @Override
+  public boolean awaitsReplicas(String key) {
+    return capabilities.isReplicated();
+  }
+
+  @Override
   public Mono<ParkedReply> runParked(
       String[] lists, Duration timeout, ScriptRequest script, Predicate<Object> isGrant) {
     for (Connection connection : isClosed ? List.<Connection>of() : link.parking) {

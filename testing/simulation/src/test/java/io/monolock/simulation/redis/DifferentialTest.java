@@ -10,6 +10,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
+import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -85,7 +86,7 @@ class DifferentialTest {
       case 3, 4 -> view.release(keys, token, Duration.ZERO);
       case 5 -> view.release(keys, token, ttl);
       case 6 -> view.remaining(keys, token);
-      case 7 -> view.transfer(keys, token, next, "", ttl, fenced, turn);
+      case 7 -> view.transfer(keys, token, next, "", ttl, fenced, turn).flatMap(Transfer::grant);
       case 8, 9 -> view.leave(keys, token);
       case 10 -> view.raiseFence(keys, token, random.nextLong(1L << 52));
       case 11 -> view.holders(key).collectList();
