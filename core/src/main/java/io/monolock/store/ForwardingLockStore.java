@@ -13,7 +13,8 @@ import reactor.core.publisher.Mono;
  * operation, override its methods together:
  *
  * <ul>
- *   <li>acquisitions: both {@code acquire} methods, {@code park} and both {@code transfer} methods;
+ *   <li>acquisitions: both {@code acquire} methods, {@code park} and both {@code transfer} methods,
+ *       including the {@linkplain Transfer#grant grant} that they emit;
  *   <li>releases: {@code release}, both {@code transfer} methods and {@code forceRelease};
  *   <li>reads of a key's holders: {@code inspect} and {@code holders};
  *   <li>extensions: {@code extend}, and optionally {@link #extendAll}.

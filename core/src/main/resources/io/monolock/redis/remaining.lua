@@ -2,8 +2,9 @@
 -- Reads the remaining TTL of an exclusive lock.
 -- KEYS     the lock keys
 -- arg token  owner token
+-- arg touch  '1' to write as well; see touch.lua
 -- Returns  the shortest TTL in ms, or 0 if the token does not hold all keys or a key has no TTL
--- include lock
+-- include lock touch
 local token, shortest = ARGV[ARG.token], math.huge
 
 if not Lock.ownsAll(#KEYS, token) then
@@ -12,4 +13,4 @@ end
 for key = 1, #KEYS do
   shortest = math.min(shortest, redis.call('PTTL', KEYS[key]))
 end
-return math.max(shortest, 0)
+return Touch.ifRequested(ARGV[ARG.touch], math.max(shortest, 0))

@@ -2,8 +2,9 @@
 -- Reads the remaining TTL of a read lock or a permit.
 -- KEYS     the lock keys, then their :shared keys
 -- arg token  owner token
+-- arg touch  '1' to write as well; see touch.lua
 -- Returns  the shortest TTL in ms, or 0 if the token does not hold all keys
--- include lock clock share
+-- include lock clock share touch
 local token, count, shortest, now = ARGV[ARG.token], #KEYS / 2, math.huge, Clock.now()
 
 for lock = 1, count do
@@ -13,4 +14,4 @@ for lock = 1, count do
   end
   shortest = math.min(shortest, expiry - now)
 end
-return shortest
+return Touch.ifRequested(ARGV[ARG.touch], shortest)

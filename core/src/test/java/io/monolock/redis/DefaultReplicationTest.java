@@ -17,6 +17,7 @@ import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
@@ -31,7 +32,6 @@ import io.monolock.test.ReplicaPair;
 import io.monolock.test.ServerNode;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
@@ -59,6 +59,8 @@ class DefaultReplicationTest {
   private static final LockOptions UNTIL_FLAGGED = OPTIONS.waitAtMost(Duration.ofSeconds(22));
 
   private static final String TOKEN = "Alice-Alice-Alice-Alic";
+  private static final String NEXT = "Bob_Bob_Bob_Bob_Bob_Bo";
+  private static final Duration HOUR = Duration.ofHours(1);
 
   @RegisterExtension final Lockers lockers = new Lockers();
 
@@ -368,6 +370,8 @@ class DefaultReplicationTest {
     CompletableFuture<Lock> next = locker.acquire("key", options).toFuture();
     get(first.release());
     assertThat(token).succeedsWithin(LIMIT);
+    // These round trips outlast an attempt that the scope has sent beside the transfer.
+    get(locker.withLock("other", OPTIONS, Mono.empty()).repeat(10).then());
     pair.primary().command("DEL", "key");
     pair.replica().pause();
     if (isBehindOtherGrant) {
@@ -392,23 +396,58 @@ class DefaultReplicationTest {
     get(store.warmUp());
     LockKeys keys = LockKeys.of("key");
     LockStore fair = store.in(new Mode(1, true));
-    String next = TOKEN.toLowerCase(Locale.ROOT);
-    Duration ttl = Duration.ofHours(1);
-    get(fair.acquire(keys, TOKEN, "", ttl, false));
+    get(fair.acquire(keys, TOKEN, "", HOUR, false));
     pair.replica().pause();
     locker.tryAcquire("other", OPTIONS).onErrorComplete().subscribe();
     await().atMost(LIMIT).until(() -> store.areReplicasLagging(keys));
 
-    Transfer transfer = get(fair.transfer(keys, TOKEN, next, "", ttl, false, new Turn(ttl, false)));
+    Transfer transfer =
+        get(fair.transfer(keys, TOKEN, NEXT, "", HOUR, false, new Turn(HOUR, false)));
 
     assertThat(transfer.released()).isTrue();
-    assertThat(pair.primary().commandAsString("GET", "key")).isEqualTo(next);
+    assertThat(pair.primary().commandAsString("GET", "key")).isEqualTo(NEXT);
     CompletableFuture<Grant> grant = transfer.grant().toFuture();
     assertThat(grant).isNotDone();
     pair.replica().resume();
     assertThat(grant)
         .succeedsWithin(LIMIT)
         .isEqualTo(new Grant.Granted(true, OptionalLong.empty()));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 1", "true, 1", "false, 2"})
+  void transferIsConfirmedOnAFullServer(boolean fair, int permits) {
+    ReplicaPair pair = pair();
+    LockStore view = warmStore(pair).in(new Mode(permits, fair));
+    LockKeys keys = LockKeys.of(List.of("a", "b"));
+    get(view.acquire(keys, TOKEN, "", HOUR, false));
+    pair.primary().command("CONFIG", "SET", "maxmemory", "1");
+
+    Grant grant = get(view.transfer(keys, TOKEN, NEXT, "", HOUR, false).flatMap(Transfer::grant));
+
+    assertThat(grant).isEqualTo(new Grant.Granted(true, OptionalLong.empty()));
+  }
+
+  @Test
+  void transferFailsInDoubtIfAKeyIsGoneBeforeItsConfirmation() {
+    ReplicaPair pair = pair();
+    RedisLockStore store = warmStore(pair);
+    LockKeys keys = LockKeys.of(List.of("a", "b"));
+    get(store.acquire(keys, TOKEN, "", HOUR, true));
+    Transfer transfer = get(store.transfer(keys, TOKEN, NEXT, "", HOUR, true));
+    pair.primary().command("DEL", "b");
+
+    assertThatExceptionOfType(StoreFailure.class)
+        .isThrownBy(() -> get(transfer.grant()))
+        .matches(StoreFailure::isTransient)
+        .matches(StoreFailure::isInDoubt);
+    assertThat(pair.primary().commandAsLong("EXISTS", "b")).isZero();
+  }
+
+  private RedisLockStore warmStore(ReplicaPair pair) {
+    RedisLockStore store = lockers.store(builder(pair.primary()).replicaTimeout(LIMIT).build());
+    get(store.warmUp());
+    return store;
   }
 
   @Test

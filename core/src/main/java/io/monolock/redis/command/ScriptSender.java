@@ -13,6 +13,7 @@ import io.monolock.redis.support.ScriptRequest.ReplyType;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
 import java.time.Duration;
 import java.util.Arrays;
@@ -206,12 +207,12 @@ public final class ScriptSender {
    * Sends a transfer.
    *
    * <p>If grants wait for replicas, it is sent like a release, so that no {@code WAIT} delays the
-   * current holder's result. Its grant is then confirmed by acquiring the keys again, because
-   * {@code WAIT} covers only the writes up to the last one of its own connection.
+   * current holder's result. Its grant is then confirmed through a second script, because {@code
+   * WAIT} covers only the writes up to the last one of its own connection.
    *
    * @param onReply receives the next holder's reply, unless the current one lacks a key
    * @param acquisition follows if the current holder lacks a key
-   * @param reentry acquires keys that the next holder already has
+   * @param touch returns a positive number, after a write, if the next holder has all keys
    */
   public Mono<Transfer> transfer(
       GrantScripts scripts,
@@ -219,7 +220,7 @@ public final class ScriptSender {
       ScriptArgs args,
       Function<Reply, Grant> onReply,
       Supplier<Mono<Grant>> acquisition,
-      Supplier<Mono<Grant>> reentry) {
+      Supplier<ScriptRequest> touch) {
     ScriptRequest request =
         new ScriptRequest(scripts.transfer, scripts.type, names, args.toArray());
     return Mono.defer(
@@ -242,16 +243,34 @@ public final class ScriptSender {
                     }
                     Grant grant = onReply.apply(reply);
                     return confirmsLater && reply.isGranted()
-                        ? new Transfer(true, confirm(grant, reentry))
+                        ? new Transfer(true, confirm(grant, touch.get()))
                         : new Transfer(true, grant);
                   });
         });
   }
 
-  /** Emits the first grant, which knows more than a repeated one, unless its keys are gone. */
-  private static Mono<Grant> confirm(Grant first, Supplier<Mono<Grant>> reentry) {
-    return Mono.defer(reentry)
-        .map(again -> again instanceof Grant.Granted granted && !granted.fresh() ? first : again)
+  private Mono<Grant> confirm(Grant grant, ScriptRequest touch) {
+    Mono<Grant> confirmed =
+        transport.runGrant(
+            touch,
+            false,
+            ScriptReplies::isGrant,
+            (reply, unconfirmed) -> {
+              if (unconfirmed != null) {
+                throw unconfirmed;
+              }
+              if (!ScriptReplies.isGrant(reply)) {
+                // Acquiring the keys here could revive a lock that another attempt has delivered.
+                throw new StoreFailure(
+                    Reason.NOT_DURABLE,
+                    true,
+                    "The lock was not granted: a key was gone before the replicas had confirmed it",
+                    null);
+              }
+              return grant;
+            });
+    return transport
+        .watch(touch.keys()[0], true, confirmed, any -> true)
         .onErrorMap(StoreFailure.class, StoreFailure::halfDone);
   }
 }

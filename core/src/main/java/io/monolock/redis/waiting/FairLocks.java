@@ -6,6 +6,7 @@ import static io.monolock.redis.support.ScriptRequest.ReplyType.LIST;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.ScriptArgs;
+import io.monolock.redis.support.ScriptRequest;
 import io.monolock.store.Extension;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -41,6 +42,11 @@ final class FairLocks extends QueuedLocks {
   @Override
   boolean transfersAtomically(boolean fenced) {
     return true;
+  }
+
+  @Override
+  ScriptRequest touch(LockKeys keys, String token) {
+    return ScriptStore.touch(ScriptStore.REMAINING, scripts.keyNames().of(keys), token);
   }
 
   @Override

@@ -14,6 +14,7 @@ import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
+import io.monolock.redis.support.ScriptRequest;
 import io.monolock.redis.waiting.QueueGate.Admission;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
@@ -98,6 +99,9 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
   abstract boolean watchesHolders();
 
   abstract boolean transfersAtomically(boolean fenced);
+
+  /** See {@link ScriptStore#touch}. */
+  abstract ScriptRequest touch(LockKeys keys, String token);
 
   void onRefused(Request request, Reply reply) {}
 
@@ -188,7 +192,7 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
                   args(next).with("from", from),
                   reply -> onTransferReply(next, watch, reply),
                   () -> acquire(next),
-                  () -> reenter(next));
+                  () -> touch(next.keys, next.token));
           return queues.parked.signalAfter(call, next.keys, maxHolders(), 1);
         });
   }
@@ -198,14 +202,6 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
       watch.onReply(reply, false);
     }
     return onAnswer(next, reply);
-  }
-
-  /** A holder has left the queue, and needs neither an entry nor wake-ups. */
-  private Mono<Grant> reenter(Request next) {
-    Request holder = new Request(next.keys, next.token, next.metadata, next.ttl, next.fenced, null);
-    return scripts
-        .acquire(null, grants, names(holder), args(holder))
-        .map(reply -> reply.grant(holder.fenced));
   }
 
   private WakeUps.@Nullable Attempt register(Request request) {

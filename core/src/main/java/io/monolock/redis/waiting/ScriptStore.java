@@ -13,6 +13,7 @@ import io.monolock.redis.command.ScriptTransport;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
+import io.monolock.redis.support.ScriptRequest;
 import io.monolock.redis.support.ScriptRequest.ReplyType;
 import io.monolock.store.Extension;
 import io.monolock.store.Grant;
@@ -28,7 +29,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -43,7 +43,7 @@ public final class ScriptStore implements LockStore {
       GrantScripts.load("acquire", "transfer", ReplyType.INTEGER);
   private static final ExtensionBatches.Scripts EXTEND = ExtensionBatches.Scripts.load("extend");
   private static final LuaScript RELEASE = LuaScript.load("release");
-  private static final LuaScript REMAINING = LuaScript.load("remaining");
+  static final LuaScript REMAINING = LuaScript.load("remaining");
   private static final LuaScript SHARES = LuaScript.load("shares");
   private static final LuaScript RAISE_FENCE = LuaScript.load("raise_fence");
   private static final LuaScript INCARNATION = LuaScript.load("incarnation");
@@ -222,14 +222,19 @@ public final class ScriptStore implements LockStore {
   @Override
   public Mono<Transfer> transfer(
       LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    Supplier<Mono<Grant>> acquisition = () -> acquire(keys, to, metadata, ttl, fenced);
     return scripts.transfer(
         GRANTS,
         names(keys, fenced),
         grantArgs(GRANTS.transfer(), to, metadata, ttl, fenced).with("from", from),
         reply -> reply.grant(fenced),
-        acquisition,
-        acquisition);
+        () -> acquire(keys, to, metadata, ttl, fenced),
+        () -> touch(REMAINING, keyNames.of(keys), to));
+  }
+
+  /** Returns the request that confirms a transfer, for a script that reads the remaining TTL. */
+  static ScriptRequest touch(LuaScript remaining, String[] names, String token) {
+    ScriptArgs args = remaining.args().with("token", token).with("touch", "1");
+    return new ScriptRequest(remaining, ReplyType.INTEGER, names, args.toArray());
   }
 
   @Override

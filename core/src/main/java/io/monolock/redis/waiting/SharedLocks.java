@@ -9,6 +9,7 @@ import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
+import io.monolock.redis.support.ScriptRequest;
 import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
@@ -73,6 +74,11 @@ final class SharedLocks extends QueuedLocks {
   @Override
   boolean transfersAtomically(boolean fenced) {
     return isSemaphore() && !fenced;
+  }
+
+  @Override
+  ScriptRequest touch(LockKeys keys, String token) {
+    return ScriptStore.touch(REMAINING, scripts.keyNames().of(keys, HOLDERS), token);
   }
 
   @Override

@@ -123,7 +123,13 @@ public final class RedisCommands {
   private @Nullable Object write(String name, String key, List<String> args) {
     return switch (name) {
       case "SET" -> set(key, args);
-      case "GETEX" -> keyspace.get(key) == null ? null : typed(key, Value.Type.STRING).text();
+      case "GETEX" -> {
+        String text = keyspace.get(key) == null ? null : typed(key, Value.Type.STRING).text();
+        if (!args.isEmpty()) {
+          long unused = expire(key, keyspace.millis() + integer(args.get(1)));
+        }
+        yield text;
+      }
       case "SETRANGE" -> {
         if (!args.get(1).isEmpty()) {
           throw new UnsupportedOperationException("SETRANGE is simulated only with an empty value");
