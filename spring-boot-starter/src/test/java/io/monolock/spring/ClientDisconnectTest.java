@@ -388,7 +388,8 @@ class ClientDisconnectTest {
 
     step.awaitCancellation();
 
-    assertThat(output).doesNotContain("interrupted feed");
+    // Reactor itself logs the error as dropped if the cancellation breaks Spring's encoder.
+    assertThat(output).doesNotContain("failed after it was cancelled");
   }
 
   @Test
