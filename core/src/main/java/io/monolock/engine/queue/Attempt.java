@@ -284,7 +284,7 @@ final class Attempt extends LeaseCommand<Grant> {
                 .single()
                 .doOnNext(transfer -> release.onNext(transfer.released()))
                 .doOnError(release::onError)
-                .flatMap(Transfer::grant)
+                .flatMapMany(Transfer::grant)
                 .subscribe(subscriber);
           } catch (Throwable e) {
             release.onError(e);

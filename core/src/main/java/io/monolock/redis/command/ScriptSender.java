@@ -249,8 +249,9 @@ public final class ScriptSender {
         });
   }
 
+  /** Acquiring a missing key here could revive a lock that another attempt has delivered. */
   private Mono<Grant> confirm(Grant grant, ScriptRequest touch) {
-    Mono<Grant> confirmed =
+    Mono<Boolean> isHeld =
         transport.runGrant(
             touch,
             false,
@@ -259,18 +260,19 @@ public final class ScriptSender {
               if (unconfirmed != null) {
                 throw unconfirmed;
               }
-              if (!ScriptReplies.isGrant(reply)) {
-                // Acquiring the keys here could revive a lock that another attempt has delivered.
-                throw new StoreFailure(
-                    Reason.NOT_DURABLE,
-                    true,
-                    "The lock was not granted: a key was gone before the replicas had confirmed it",
-                    null);
-              }
-              return grant;
+              return ScriptReplies.isGrant(reply);
             });
     return transport
-        .watch(touch.keys()[0], true, confirmed, any -> true)
+        .watch(touch.keys()[0], true, isHeld, held -> held)
+        .flatMap(held -> held ? Mono.just(grant) : Mono.error(goneBeforeConfirmation()))
         .onErrorMap(StoreFailure.class, StoreFailure::halfDone);
+  }
+
+  private static StoreFailure goneBeforeConfirmation() {
+    return new StoreFailure(
+        Reason.NOT_REPLICATED,
+        true,
+        "The lock was not granted: a key was gone before the replicas had confirmed it",
+        null);
   }
 }
