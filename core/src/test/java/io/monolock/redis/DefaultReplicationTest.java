@@ -444,6 +444,26 @@ class DefaultReplicationTest {
     assertThat(pair.primary().commandAsLong("EXISTS", "b")).isZero();
   }
 
+  /** On newer servers, WAIT returns at once unless its own connection has written. */
+  @ParameterizedTest
+  @CsvSource({"false, 1", "true, 1", "false, 2"})
+  void transferThatTheReplicaLacksIsNotGranted(boolean fair, int permits) {
+    ReplicaPair pair = pair();
+    Mode mode = new Mode(permits, fair);
+    LockKeys keys = LockKeys.of("key");
+    get(warmStore(pair).in(mode).acquire(keys, TOKEN, "", HOUR, false));
+    RedisLockStore store =
+        lockers.store(builder(pair.primary()).replicas(1, Duration.ofMillis(50)).build());
+    get(store.warmUp());
+    pair.replica().pause();
+
+    Transfer transfer = get(store.in(mode).transfer(keys, TOKEN, NEXT, "", HOUR, false));
+
+    assertThatExceptionOfType(StoreFailure.class)
+        .isThrownBy(() -> get(transfer.grant()))
+        .matches(failure -> failure.reason() == Reason.NOT_REPLICATED);
+  }
+
   private RedisLockStore warmStore(ReplicaPair pair) {
     RedisLockStore store = lockers.store(builder(pair.primary()).replicaTimeout(LIMIT).build());
     get(store.warmUp());
