@@ -57,6 +57,7 @@ public final class LockOptions {
   private final int permits;
   private final int weight;
   private final boolean fair;
+  private final @Nullable Boolean holdUntilCommit;
 
   private LockOptions(Draft draft) {
     if (draft.retry == null) {
@@ -77,6 +78,7 @@ public final class LockOptions {
     this.permits = checkedPermits(draft.permits);
     this.weight = checkedWeight(draft.weight);
     this.fair = draft.fair;
+    this.holdUntilCommit = draft.holdUntilCommit;
   }
 
   private static int checkedPermits(int permits) {
@@ -464,6 +466,22 @@ public final class LockOptions {
   }
 
   /**
+   * Says whether the lock protects the data of the Spring transaction in which it is taken. Only
+   * the Spring Boot starter reads this option.
+   *
+   * <p>Unless it is {@code false}, {@code withLock} of the starter's {@code BlockingLocker} keeps
+   * the lock until the commit, and any other lock that ends before a writable transaction prevents
+   * that commit. Set {@code false} if the lock guards something else, such as a printer.
+   *
+   * @param on whether the lock must last until the commit; the default is the property {@code
+   *     monolock.hold-until-commit}
+   * @return a copy with this setting
+   */
+  public LockOptions holdUntilCommit(boolean on) {
+    return with(draft -> draft.holdUntilCommit = on);
+  }
+
+  /**
    * Returns the lease duration.
    *
    * @return the value of {@link #ttl(Duration)}
@@ -623,9 +641,18 @@ public final class LockOptions {
     return fair;
   }
 
+  /**
+   * Returns whether the lock must last until its caller's transaction commits.
+   *
+   * @return the value of {@link #holdUntilCommit(boolean)}, or empty if it is not set
+   */
+  public Optional<Boolean> holdUntilCommit() {
+    return Optional.ofNullable(holdUntilCommit);
+  }
+
   @Override
   public String toString() {
-    return "LockOptions[ttl=%s, waitAtMost=%s, autoRefresh=%s, maxHold=%s, fenced=%s, metadata=%s, token=%s, holdAtLeast=%s, finishOnCancel=%s, permits=%s, weight=%s, fair=%s, waitForStore=%s]"
+    return "LockOptions[ttl=%s, waitAtMost=%s, autoRefresh=%s, maxHold=%s, fenced=%s, metadata=%s, token=%s, holdAtLeast=%s, finishOnCancel=%s, permits=%s, weight=%s, fair=%s, waitForStore=%s, holdUntilCommit=%s]"
         .formatted(
             ttl,
             waitAtMost,
@@ -639,7 +666,8 @@ public final class LockOptions {
             shared() ? "unlimited" : permits,
             weight,
             fair,
-            waitForStore);
+            waitForStore,
+            holdUntilCommit == null ? "unset" : holdUntilCommit);
   }
 
   /**
@@ -661,6 +689,7 @@ public final class LockOptions {
     int permits = 1;
     int weight = 1;
     boolean fair;
+    @Nullable Boolean holdUntilCommit;
 
     Draft(Duration ttl) {
       this.ttl = ttl;
@@ -682,6 +711,7 @@ public final class LockOptions {
       this.permits = from.permits;
       this.weight = from.weight;
       this.fair = from.fair;
+      this.holdUntilCommit = from.holdUntilCommit;
     }
   }
 }

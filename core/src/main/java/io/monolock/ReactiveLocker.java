@@ -1406,9 +1406,9 @@ public interface ReactiveLocker {
     }
 
     /**
-     * Adds an operator to every acquisition, including those of {@code withLock}. It is a building
-     * block for integrations that must see the subscribing thread; for metrics and logging, use an
-     * {@link #observer}.
+     * Adds an operator to every acquisition, including those of {@code withLock} and {@code
+     * attach}. It is a building block for integrations that must see the subscribing thread; for
+     * metrics and logging, use an {@link #observer}.
      *
      * @param operator must not block, and must pass on the handle that it receives even after a
      *     cancellation, as {@code defer}, {@code doOnNext} and {@code onErrorMap} do

@@ -34,11 +34,12 @@ import reactor.util.context.ContextView;
  * }</pre>
  *
  * <p>The body runs on the calling thread, with its transaction, MDC and security context. The lock
- * ends with the body, so start a transaction inside the body, not around the call. The lock is
- * refreshed in the background. Blocking code cannot be cancelled, so {@link
- * LockOptions#finishOnCancel} is always on: a closing locker waits for the body for up to its
- * {@code closeTimeout}, and then lets the lock expire. A nested call on the same key waits for the
- * outer one unless the locker is a {@link ReentrantLocker}.
+ * ends with the body, so start a transaction inside the body, not around the call. Only the Spring
+ * Boot starter's bean keeps a lock until its caller's commit. The lock is refreshed in the
+ * background. Blocking code cannot be cancelled, so {@link LockOptions#finishOnCancel} is always
+ * on: a closing locker waits for the body for up to its {@code closeTimeout}, and then lets the
+ * lock expire. A nested call on the same key waits for the outer one unless the locker is a {@link
+ * ReentrantLocker}.
  *
  * <p>Interrupting a body does not release its lock early. A closing locker rejects waiters. A body
  * whose lock it has given up is interrupted, and fails with {@link LockerClosedException} at its
@@ -108,6 +109,15 @@ public final class BlockingLocker {
     <T extends @Nullable Object, E extends Throwable> T withLock(
         BlockingLocker next, Collection<String> keys, LockOptions options, Body<T, E> body)
         throws E;
+
+    /**
+     * Runs before a standard lock waits without a limit, and throws if that wait cannot end.
+     *
+     * @param locker the underlying locker
+     * @param key the requested key
+     * @param options the requested options
+     */
+    default void beforeUnlimitedWait(ReactiveLocker locker, String key, LockOptions options) {}
   }
 
   private final ReactiveLocker locker;
@@ -523,6 +533,12 @@ public final class BlockingLocker {
           "lock must come from asLock or asReadWriteLock, was a " + lock.getClass().getName());
     }
     return view.isHeldByCurrentThread();
+  }
+
+  void beforeUnlimitedWait(String key, LockOptions options) {
+    if (interceptor != null) {
+      interceptor.beforeUnlimitedWait(locker, key, options);
+    }
   }
 
   private BlockingLocker forBody() {

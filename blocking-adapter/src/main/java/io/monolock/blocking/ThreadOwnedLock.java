@@ -49,6 +49,7 @@ final class ThreadOwnedLock implements Lock {
   public void lock() {
     Awaiter.subscribeTo(beforeReentry(this::renewOrCheck)).awaitUninterruptibly();
     if (!reenterOrFail()) {
+      locker.beforeUnlimitedWait(key.name(), options.waitAtMost(LONGEST_WAIT));
       while (!acquireUninterruptibly(LONGEST_WAIT)) {
         // Waits again.
       }
@@ -60,6 +61,7 @@ final class ThreadOwnedLock implements Lock {
     throwIfInterrupted();
     awaitInterruptibly(beforeReentry(this::renewOrCheck));
     if (!reenterOrFail()) {
+      locker.beforeUnlimitedWait(key.name(), options.waitAtMost(LONGEST_WAIT));
       while (!acquire(options.waitAtMost(LONGEST_WAIT))) {
         // Waits again.
       }

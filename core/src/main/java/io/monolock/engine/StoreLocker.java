@@ -19,6 +19,7 @@ import io.monolock.engine.lease.Loan;
 import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
+import io.monolock.internal.adapter.AcquisitionHook;
 import io.monolock.internal.adapter.LockLender;
 import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.Holder;
@@ -29,7 +30,9 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.slf4j.Logger;
@@ -41,7 +44,7 @@ import reactor.core.publisher.Mono;
 /**
  * The {@link ReactiveLocker} implementation. It validates each call and passes it to the engine.
  */
-final class StoreLocker implements ReactiveLocker {
+final class StoreLocker implements ReactiveLocker, AcquisitionHook {
 
   private static final Logger LOG = LoggerFactory.getLogger(StoreLocker.class);
 
@@ -53,7 +56,7 @@ final class StoreLocker implements ReactiveLocker {
   private final Function<Hold, Lock> handleFactory;
   private final LockOptions defaults;
   private final int maxRequestBytes;
-  private final Function<Mono<Lock>, Mono<Lock>> acquisitionOperator;
+  private final CopyOnWriteArrayList<UnaryOperator<Mono<Lock>>> acquisitionOperators;
   private final KeySuffixWarning suffixWarning = new KeySuffixWarning();
 
   StoreLocker(
@@ -62,7 +65,7 @@ final class StoreLocker implements ReactiveLocker {
       Shutdown shutdown,
       LockOptions defaults,
       int maxRequestBytes,
-      Function<Mono<Lock>, Mono<Lock>> acquisitionOperator) {
+      List<UnaryOperator<Mono<Lock>>> acquisitionOperators) {
     this.engine = engine;
     this.queues = queues;
     this.leases = queues.leases();
@@ -71,7 +74,7 @@ final class StoreLocker implements ReactiveLocker {
     this.handleFactory = hold -> LockHandle.open(engine, hold);
     this.defaults = defaults;
     this.maxRequestBytes = maxRequestBytes;
-    this.acquisitionOperator = acquisitionOperator;
+    this.acquisitionOperators = new CopyOnWriteArrayList<>(acquisitionOperators);
   }
 
   /** Verifies all held locks whenever the store may have lost some, until the locker closes it. */
@@ -124,7 +127,7 @@ final class StoreLocker implements ReactiveLocker {
     LockKeys lockKeys = LockKeys.of(keys);
     List<LockKeys> parts = validatedParts(lockKeys, options, store);
     Mono<Lock> acquisition = call(lockKeys, parts, options, store, emptyIfBusy);
-    return acquisitionOperator.apply(
+    return withOperators(
         new DirectMono<>(
             subscriber -> {
               LockLender lender = LockLender.of(subscriber.currentContext());
@@ -135,6 +138,19 @@ final class StoreLocker implements ReactiveLocker {
                           loanRequest(lockKeys, parts, options, emptyIfBusy), acquisition);
               source.subscribe(subscriber);
             }));
+  }
+
+  @Override
+  public void onEachAcquisition(UnaryOperator<Mono<Lock>> operator) {
+    acquisitionOperators.addIfAbsent(operator);
+  }
+
+  private Mono<Lock> withOperators(Mono<Lock> acquisition) {
+    Mono<Lock> result = acquisition;
+    for (UnaryOperator<Mono<Lock>> operator : acquisitionOperators) {
+      result = operator.apply(result);
+    }
+    return result;
   }
 
   private Mono<Lock> call(
@@ -207,15 +223,16 @@ final class StoreLocker implements ReactiveLocker {
     LockKeys lockKeys = LockKeys.of(keys);
     List<LockKeys> parts = validatedParts(lockKeys, options, store);
     LockOptions withToken = options.token(token);
-    return new DirectMono<>(
-        subscriber ->
-            subscriber.onSubscribe(
-                new AttachRequest(
-                    engine,
-                    leases,
-                    newAcquisition(lockKeys, parts, withToken, subscriber),
-                    store,
-                    subscriber)));
+    return withOperators(
+        new DirectMono<>(
+            subscriber ->
+                subscriber.onSubscribe(
+                    new AttachRequest(
+                        engine,
+                        leases,
+                        newAcquisition(lockKeys, parts, withToken, subscriber),
+                        store,
+                        subscriber))));
   }
 
   @Override

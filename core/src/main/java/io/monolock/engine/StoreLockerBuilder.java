@@ -12,8 +12,9 @@ import io.monolock.engine.runtime.Tokens;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
-import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
@@ -36,7 +37,7 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
   private int maxWaiters = DEFAULT_MAX_WAITERS;
   private int maxAwaitedKeySets = DEFAULT_MAX_AWAITED_KEY_SETS;
   private int maxRequestBytes = DEFAULT_MAX_REQUEST_BYTES;
-  private Function<Mono<Lock>, Mono<Lock>> acquisitionOperator = Function.identity();
+  private final List<UnaryOperator<Mono<Lock>>> acquisitionOperators = new ArrayList<>();
 
   /**
    * Creates a builder with the default settings.
@@ -115,7 +116,7 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
 
   @Override
   public ReactiveLocker.Builder onEachAcquisition(UnaryOperator<Mono<Lock>> operator) {
-    acquisitionOperator = acquisitionOperator.andThen(Objects.requireNonNull(operator, "operator"));
+    acquisitionOperators.add(Objects.requireNonNull(operator, "operator"));
     return this;
   }
 
@@ -131,7 +132,7 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
             engine, turn, approximatePermitOrder, new WaitLimits(maxWaiters, maxAwaitedKeySets));
     Shutdown shutdown = new Shutdown(engine, queues, closeTimeout, ownsTimer ? scheduler : null);
     StoreLocker locker =
-        new StoreLocker(engine, queues, shutdown, defaults, maxRequestBytes, acquisitionOperator);
+        new StoreLocker(engine, queues, shutdown, defaults, maxRequestBytes, acquisitionOperators);
     locker.watchPrimaryChanges();
     return locker;
   }

@@ -148,4 +148,11 @@ public class LockOptionsBuilder internal constructor(
     set(value) {
       options = options.fair(value)
     }
+
+  /** Whether the lock must last until the Spring transaction in which it is taken commits. */
+  public var holdUntilCommit: Boolean
+    get() = options.holdUntilCommit().orElse(true)
+    set(value) {
+      options = options.holdUntilCommit(value)
+    }
 }

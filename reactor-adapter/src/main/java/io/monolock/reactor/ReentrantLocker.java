@@ -93,7 +93,15 @@ public final class ReentrantLocker implements ReactiveLocker {
     return new ReentrantLocker(unwrapped(Objects.requireNonNull(locker, "locker")));
   }
 
-  /** Returns the underlying locker, which grants the locks. */
+  /**
+   * Returns the underlying locker, which grants the locks.
+   *
+   * @return a locker that is not reentrant
+   */
+  public ReactiveLocker unwrap() {
+    return locker;
+  }
+
   static ReactiveLocker unwrapped(ReactiveLocker locker) {
     return locker instanceof ReentrantLocker reentrant ? reentrant.locker : locker;
   }

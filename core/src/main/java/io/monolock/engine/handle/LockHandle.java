@@ -7,15 +7,18 @@ import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockLostException.Reason;
 import io.monolock.LockMode;
+import io.monolock.LockOptions;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.HoldListener;
 import io.monolock.engine.lease.Release;
 import io.monolock.engine.runtime.DirectFlux;
 import io.monolock.engine.runtime.DirectMono;
+import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.engine.runtime.StoreRequest;
 import io.monolock.internal.adapter.Finisher;
+import io.monolock.internal.adapter.GrantedLock;
 import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -27,6 +30,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -40,7 +44,7 @@ import reactor.core.scheduler.Scheduler;
  * that depend on the lock: the lock is refreshed while there are any, and they are aborted when it
  * ends.
  */
-public final class LockHandle implements Lock, HoldListener {
+public final class LockHandle implements GrantedLock, HoldListener {
 
   private final EngineContext engine;
   private final Hold hold;
@@ -176,7 +180,7 @@ public final class LockHandle implements Lock, HoldListener {
     }
     return Mono.defer(
         () -> {
-          boolean isCovered = engine.lock().call(() -> hold.holdAtLeastFor(time));
+          boolean isCovered = holdAtLeastFor(time);
           return ReleaseRequest.mono(
               engine, hold, engine.commandTimeout(), result -> isCovered && result.wasKept());
         });
@@ -254,6 +258,33 @@ public final class LockHandle implements Lock, HoldListener {
         .formatted(hold.keys(), hold.lease().token().substring(0, 4) + "...", remaining());
   }
 
+  // Support for transactions
+
+  @Override
+  public LockOptions options() {
+    return hold.options();
+  }
+
+  @Override
+  public Set<String> freedKeys() {
+    if (isValid() || (lossUnlessReleased() == null && !remainingMinimumHold().isZero())) {
+      return Set.of();
+    }
+    Set<String> freed = new TreeSet<>(keys());
+    freed.removeAll(EnclosingScope.keysAround(hold.context(), store()::equals));
+    return freed;
+  }
+
+  @Override
+  public boolean holdAtLeastFor(Duration time) {
+    return engine.lock().call(() -> hold.holdAtLeastFor(time));
+  }
+
+  @Override
+  public Duration remainingMinimumHold() {
+    return engine.lock().call(hold::remainingMinimumHold);
+  }
+
   // Called under the engine lock
 
   @Override
@@ -323,8 +354,8 @@ public final class LockHandle implements Lock, HoldListener {
     return hold.loss();
   }
 
-  /** Like {@link #loss}, but allows for a scope's body to release its own lock early. */
-  @Nullable LockLostException lossUnlessReleased() {
+  @Override
+  public @Nullable LockLostException lossUnlessReleased() {
     LockLostException loss = loss();
     return loss != null && engine.lock().call(hold::isReleased) ? null : loss;
   }

@@ -57,6 +57,10 @@ public final class Hold implements KeyedSet.Element {
   private @Nullable Release release;
   private @Nullable String exposedToken;
   private long keptFor;
+
+  /** The end of this hold's own minimum hold. Its lease may serve later callers too. */
+  private long keptUntil = Nanos.PAST;
+
   private volatile boolean wasGoneAtRelease;
   private boolean extended;
   private boolean inheritedKeys;
@@ -181,7 +185,7 @@ public final class Hold implements KeyedSet.Element {
     this.listener = listener;
     lease.onHoldDelivered(keys());
     if (!options().holdAtLeast().isZero()) {
-      lease.holdAtLeastUntil(keys(), Nanos.after(grantedAt, options().holdAtLeast()));
+      holdAtLeastUntil(Nanos.after(grantedAt, options().holdAtLeast()));
     }
     watchDeadline();
   }
@@ -443,10 +447,21 @@ public final class Hold implements KeyedSet.Element {
   public boolean holdAtLeastFor(Duration time) {
     expireIfDue();
     if (!hasEnded() && !(isLoan() && lease.heirsOf(this).stream().anyMatch(heir -> heir != this))) {
-      lease.holdAtLeastUntil(keys(), Nanos.after(engine.now(), time));
+      holdAtLeastUntil(Nanos.after(engine.now(), time));
       keptFor = Math.max(keptFor, Nanos.of(time));
     }
     return Nanos.of(time) <= keptFor;
+  }
+
+  private void holdAtLeastUntil(long time) {
+    keptUntil = Math.max(keptUntil, time);
+    lease.holdAtLeastUntil(keys(), time);
+  }
+
+  /** Returns what is left of this hold's minimum hold, or zero. */
+  public Duration remainingMinimumHold() {
+    long now = engine.now();
+    return Duration.ofNanos(Math.max(keptUntil, now) - now);
   }
 
   /** Ends the hold and releases its keys in the background. Idempotent. */

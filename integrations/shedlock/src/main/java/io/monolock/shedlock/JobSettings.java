@@ -45,6 +45,7 @@ record JobSettings(
             .weight(1)
             .autoRefresh(false)
             .holdAtLeast(Duration.ZERO)
+            .holdUntilCommit(false)
             .retry(BACKOFF)
             .waitForStore(
                 defaults.waitForStore().isZero()

@@ -138,6 +138,7 @@ final class LastRun {
   private LockOptions options(Duration lifetime) {
     return LockOptions.of(lifetime)
         .holdAtLeast(lifetime)
+        .holdUntilCommit(false)
         .token(OWNER)
         .metadata(retention.toString());
   }

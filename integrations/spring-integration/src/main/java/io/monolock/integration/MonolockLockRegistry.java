@@ -114,7 +114,8 @@ public final class MonolockLockRegistry implements ExpirableLockRegistry {
             .weight(1)
             .autoRefresh(true)
             .maxHold(LONGEST_HOLD)
-            .holdAtLeast(Duration.ZERO);
+            .holdAtLeast(Duration.ZERO)
+            .holdUntilCommit(false);
   }
 
   private static Duration defaultExpiry(ReactiveLocker locker) {

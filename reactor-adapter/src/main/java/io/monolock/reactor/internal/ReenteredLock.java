@@ -2,6 +2,9 @@
 package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
+import java.time.Duration;
+import java.util.function.Function;
+import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
 
 /** A handle that reenters some keys of enclosing scopes, instead of acquiring them. */
@@ -12,4 +15,7 @@ public interface ReenteredLock extends Lock {
    * scope.
    */
   boolean reenters(String key, ContextView caller);
+
+  /** Lets the owner of all keys answer {@link #releaseAndKeepFor} for a time above zero. */
+  void keepThrough(Function<Duration, Mono<Boolean>> owner);
 }
