@@ -400,13 +400,16 @@ public @interface Locked {
    *
    * <ul>
    *   <li>A nested {@link OnBusy#SKIP} call is skipped. On a reentrant locker, it runs.
-   *   <li>An exclusive call after a shared one releases the read lock with all its keys, and then
-   *       waits. Another writer can get in between, so take the write lock first.
+   *   <li>An exclusive call after a shared one fails with {@link IllegalStateException}, because
+   *       another writer could get in between. In a read-only transaction, or if the writer sets
+   *       this attribute to {@code false}, it releases the read lock with all its keys and then
+   *       waits.
    *   <li>A call that suspends the transaction, through its propagation or another transaction
    *       manager, fails with {@link IllegalStateException} unless it can borrow the lock.
-   *   <li>A direct call, a call on another locker, and an asynchronous method in a blocking
-   *       transaction wait until the transaction ends, unless they can borrow the lock. The
-   *       transaction must not wait for such a call.
+   *   <li>A direct call, except {@code withLock} and {@code tryWithLock} of the auto-configured
+   *       {@code BlockingLocker}, a call on another locker, and an asynchronous method in a
+   *       blocking transaction wait until the transaction ends. The transaction must not wait for
+   *       such a call.
    *   <li>A concurrent reactive call waits for the running call. Two readers run together.
    *   <li>A call within an earlier call's {@link #holdAtLeast} finds the key busy.
    *   <li>A call from an {@code AFTER_COMMIT} listener acquires the lock again, because the
@@ -425,18 +428,17 @@ public @interface Locked {
    *
    * <p>If neither this attribute nor the property is set, and the method is neither {@code
    * Transactional} nor {@link #shared}, the lock is held less strictly. A read-only transaction
-   * does not keep it, {@link #maxHold} limits only the method, and later blocking scopes on the
-   * same thread can borrow it.
+   * keeps it only for a deferred cache write, {@link #maxHold} limits only the method, and later
+   * blocking scopes on the same thread can borrow it.
    *
    * <ul>
    *   <li>After the method, such a lock is refreshed until the commit. The limit is the locker's
    *       default {@code maxHold}, or the rest of the method's if that is longer. A later call's
    *       limit does not shorten the lease that it finds.
-   *   <li>These calls can borrow the lock: {@code withLock} and {@code tryWithLock} of the
-   *       auto-configured {@code BlockingLocker}, and a blocking locked method that is called under
-   *       {@code REQUIRES_NEW} or {@code NOT_SUPPORTED}. A borrower cannot see the writes of a
-   *       suspended transaction, and with JPA that transaction can overwrite the borrower's, so
-   *       that case logs a warning.
+   *   <li>A blocking locked method and the scopes of the auto-configured {@code BlockingLocker} can
+   *       borrow the lock while the transaction is suspended. They must run in no transaction or a
+   *       read-only one, be readers, or set this attribute to {@code false}. A borrower cannot see
+   *       the suspended transaction's writes.
    *   <li>These calls never borrow: {@code acquire}, {@code asLock}, and a locked method that is
    *       {@code Transactional} or sets this attribute to {@code true}. Nor does a call that needs
    *       {@code holdAtLeast}, its own owner token or a fencing token that the lock lacks.
@@ -447,22 +449,19 @@ public @interface Locked {
    * <ul>
    *   <li>An {@code afterCommit} callback that precedes the last write runs under the lock, so it
    *       must not wait for another holder. Any write counts, even that of an unrelated
-   *       {@code @Cacheable} miss. The logger {@code io.monolock.spring.warnings.delayed-release}
-   *       names such a callback if it fails or takes a second. If it takes a lock or starts a
-   *       transaction, the lock ends first, with a warning. If a write is added during the commit,
-   *       as by a JPA entity listener, that applies to every callback.
-   *   <li>A method that suspends the transaction, as with {@code REQUIRES_NEW}, still leaves its
-   *       {@code @CacheEvict} to the caller's commit. Its lock has ended by then, and a warning
-   *       names it. The same applies to the write of a method's cache annotation if a read-only
-   *       transaction does not keep its lock. A programmatic write in a read-only caller is just as
-   *       late, but goes unreported.
+   *       {@code @Cacheable} miss. A warning names such a callback if it fails or takes a second.
+   *       If it takes a lock or starts a transaction, the lock ends first, with a warning. If a
+   *       write is added during the commit, as by a JPA entity listener, that applies to every
+   *       callback.
+   *   <li>A method that joins no transaction, as with {@code REQUIRES_NEW}, performs its cache
+   *       writes before its release, instead of leaving them to the caller's commit.
    * </ul>
    *
    * <p>After a deadlock, the exception names the keys that the caller's transaction and enclosing
    * calls hold. For an asynchronous call, it names a blocking caller's keys only if you pass {@link
    * io.monolock.blocking.BlockingLock#context}. If a lock protects no data, {@code false} avoids
-   * deadlocks between keys, and between a key and a row. It also silences the warning about several
-   * transaction managers, for a method whose writes another lock covers.
+   * deadlocks between keys, and between a key and a row. It also lets a method join the outer of
+   * two managers' transactions, if another lock covers its writes.
    *
    * @return one value, or none for {@code monolock.hold-until-commit}
    */

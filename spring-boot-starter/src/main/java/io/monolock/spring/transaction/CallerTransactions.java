@@ -34,15 +34,15 @@ record CallerTransactions(@Nullable TransactionLocks current, List<TransactionLo
     return suspended.stream().flatMap(each -> each.locksFor(request).stream()).toList();
   }
 
-  /** Returns the locks that the suspended transactions can lend. */
-  List<TransactionLock> lendableTo(LockRequest request) {
-    return suspendedLocksFor(request).stream().filter(held -> held.canBeLentTo(request)).toList();
+  Set<String> heldKeys() {
+    Set<String> held = new TreeSet<>();
+    withoutJoining().suspended.forEach(each -> held.addAll(each.heldKeys()));
+    return held;
   }
 
   /** Adds what these transactions hold to a timeout, as the holder may be waiting for that. */
   LockNotAcquiredException explain(LockNotAcquiredException timeout) {
-    Set<String> held = new TreeSet<>();
-    withoutJoining().suspended.forEach(each -> held.addAll(each.heldKeys()));
+    Set<String> held = heldKeys();
     String rowsAndPool =
         " The holder may be waiting for a row that the transaction has locked, or for a pooled connection. Take the lock"
             + " before the transaction begins; for the pool, @EnableTransactionManagement(order ="
@@ -59,7 +59,7 @@ record CallerTransactions(@Nullable TransactionLocks current, List<TransactionLo
                 + rowsAndPool
             : holds
                 + ", so this call may be waiting for its own caller. Make it from a @Locked method"
-                + " in that transaction, or set holdUntilCommit = false on the method that took"
+                + " in that transaction, or set holdUntilCommit = false on the call that took"
                 + " the lock.");
   }
 }

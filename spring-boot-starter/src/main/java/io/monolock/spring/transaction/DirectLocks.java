@@ -1,30 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.transaction;
 
-import io.monolock.Lock;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import io.monolock.LockLostException;
+import io.monolock.internal.adapter.GrantedLock;
+import io.monolock.store.LockKeys;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import reactor.core.publisher.Mono;
 
 /**
- * Finds locks that a transaction takes directly from a locker and gives up before it ends. A
- * release in an after-completion callback is correct, so the acquisition alone proves nothing.
+ * The locks that a writable transaction has taken directly from a locker, and does not keep itself.
+ * A release in an after-completion callback is correct, so only the commit can judge them.
  */
 final class DirectLocks {
 
-  private record Sample(Lock lock, Runnable warning) {}
+  private final List<GrantedLock> locks = new ArrayList<>(); // guarded by this
 
-  /** One lock per kind of key is enough, because each kind causes one warning. */
-  private final Map<String, Sample> samples = new ConcurrentHashMap<>();
-
-  void watch(Lock lock, Runnable warning) {
-    if (samples.size() < TransactionWarnings.MAX_PER_TRANSACTION) {
-      samples.putIfAbsent(TransactionWarnings.kindOf(lock.keys()), new Sample(lock, warning));
+  /**
+   * One ended lock prevents the commit, so a loop that releases its locks does not collect them.
+   */
+  synchronized void watch(GrantedLock lock) {
+    if (locks.isEmpty() || locks.get(locks.size() - 1).freedKeys().isEmpty()) {
+      locks.add(lock);
     }
   }
 
-  void warnIfReleased() {
-    samples.values().stream()
-        .filter(sample -> !sample.lock().isValid())
-        .forEach(sample -> sample.warning().run());
+  /** Fails if one of the locks has ended. */
+  synchronized Mono<Void> verify(String transaction) {
+    for (GrantedLock lock : locks) {
+      Set<String> freed = lock.freedKeys();
+      if (!freed.isEmpty()) {
+        LockLostException loss = lock.lossUnlessReleased();
+        return Mono.error(loss != null ? loss : releasedEarly(freed, transaction));
+      }
+    }
+    return Mono.empty();
+  }
+
+  private static IllegalStateException releasedEarly(Set<String> keys, String transaction) {
+    return new IllegalStateException(
+        "The transaction "
+            + transaction
+            + " cannot commit: the lock on "
+            + LockKeys.shown(keys)
+            + " was taken in it and has already ended, so the next holder could miss its writes."
+            + " Start the transaction inside the lock, or use @Locked, which holds the lock until"
+            + " the commit. If the lock guards something else, set holdUntilCommit(false) in its"
+            + " options.");
   }
 }

@@ -3,6 +3,7 @@ package io.monolock.spring.transaction;
 
 import io.monolock.Lock;
 import io.monolock.LockOptions;
+import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -19,19 +20,17 @@ final class LockCollector {
   private final TransactionCall call;
   private final LockRequest request;
   private final TransactionLocks transaction;
-  private final TransactionWarnings warnings;
 
-  LockCollector(TransactionCall call, TransactionLocks transaction, TransactionWarnings warnings) {
+  LockCollector(TransactionCall call, TransactionLocks transaction) {
     this.call = call;
     this.request = call.request();
     this.transaction = transaction;
-    this.warnings = warnings;
   }
 
   /** Uses a lock of another transaction without changing how long that one keeps it. */
   void borrow(TransactionLock held) {
     if (held.join(call, true)) {
-      call.use(held, Participation.DIRECT_CALL);
+      call.use(held, Participation.BORROWER);
       if (call.participation().retention() != null && !transaction.isReadOnly()) {
         transaction.addBorrowed(held);
       }
@@ -63,24 +62,40 @@ final class LockCollector {
         : Mono.delay(remaining).then();
   }
 
-  /** A writer would wait for its own transaction's read lock. No store can upgrade atomically. */
+  /**
+   * A writer would wait for its own transaction's read lock, and no store can upgrade atomically.
+   * Giving up the read lock is safe only if the transaction does not write what it has read.
+   */
   private Mono<Void> releaseReadLocksForUpgrade() {
     List<Mono<Void>> releases = new ArrayList<>();
     for (TransactionLock held : transaction.locksFor(request)) {
-      if (held.isShared() && !request.isShared() && held.releaseIfIdle()) {
-        warnings.readLockGivenUp(request, held);
-        releases.add(held.awaitRelease());
+      if (held.isShared() && !request.isShared() && !held.isUsedBy(anyCall -> true)) {
+        if (!transaction.isReadOnly() && call.participation().retention() != null) {
+          return Mono.error(upgradeRefused(held));
+        }
+        if (held.releaseIfIdle()) {
+          releases.add(held.awaitRelease());
+        }
       }
     }
     return Mono.when(releases);
+  }
+
+  private IllegalStateException upgradeRefused(TransactionLock readLock) {
+    return new IllegalStateException(
+        request.callerName()
+            + " needs the write lock, but its transaction holds a read lock on "
+            + LockKeys.shown(readLock.keys())
+            + ". Another writer could get in between and outdate what the transaction has read,"
+            + " such as cached JPA entities. Take the write lock first. If the writer does not rely"
+            + " on that data, set holdUntilCommit = false on the reader.");
   }
 
   private void reuseLocks() {
     for (TransactionLock held : transaction.locksFor(request)) {
       // The locker decides whether a nested call is busy, as it does without a transaction.
       boolean mayBeBusy = request.mayBeSkipped() && held.isUsedBy(call::isNestedIn);
-      if (!mayBeBusy
-          && held.join(call, call.participation().retention() == TransactionLock.State.LENDABLE)) {
+      if (!mayBeBusy && held.join(call, call.participation().limitsOnlyItself())) {
         call.use(held, call.participation());
       }
     }

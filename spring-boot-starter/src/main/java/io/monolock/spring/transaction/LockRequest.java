@@ -47,7 +47,7 @@ public record LockRequest(
   }
 
   boolean mayBeSkipped() {
-    return declaration != null && declaration.mayBeSkipped();
+    return declaration != null ? declaration.mayBeSkipped() : options.waitAtMost().isZero();
   }
 
   String callerName() {

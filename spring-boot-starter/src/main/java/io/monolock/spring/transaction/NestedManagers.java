@@ -3,6 +3,7 @@ package io.monolock.spring.transaction;
 
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_SUPPORTS;
 
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -13,17 +14,18 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.transaction.PlatformTransactionManager;
-import org.springframework.transaction.ReactiveTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.reactive.GenericReactiveTransaction;
 import org.springframework.transaction.reactive.TransactionContext;
-import org.springframework.transaction.reactive.TransactionContextManager;
 import org.springframework.transaction.support.DefaultTransactionDefinition;
+import org.springframework.transaction.support.ResourceHolder;
 import org.springframework.transaction.support.TransactionTemplate;
-import reactor.core.publisher.Mono;
+import org.springframework.util.ReflectionUtils;
+import reactor.util.context.ContextView;
 
 /**
  * Tells whether a manager's transaction encloses that of another manager. Spring's synchronization
@@ -33,14 +35,11 @@ import reactor.core.publisher.Mono;
 final class NestedManagers {
 
   /**
-   * @param thread null for a reactive transaction
+   * @param owner the thread of a blocking transaction; for a reactive one, the resource that its
+   *     manager binds to the flow, if that is known
    */
   private record Open(
-      TransactionManager manager,
-      @Nullable Thread thread,
-      long number,
-      boolean readOnly,
-      boolean committing) {}
+      TransactionManager manager, @Nullable Object owner, long number, boolean readOnly) {}
 
   /** Joins an existing transaction, and never starts one. */
   private static final TransactionDefinition JOIN = joinDefinition();
@@ -67,8 +66,11 @@ final class NestedManagers {
   }
 
   /** Returns whether the manager has a writable transaction that is not the thread's innermost. */
-  boolean isOuterOnThread(PlatformTransactionManager manager) {
-    List<Open> ofThread = find(each -> Thread.currentThread().equals(each.thread()));
+  boolean isOuterOnThread(TransactionManager candidate) {
+    if (!(candidate instanceof PlatformTransactionManager manager)) {
+      return false;
+    }
+    List<Open> ofThread = find(each -> Thread.currentThread().equals(each.owner()));
     Open own = latest(ofThread.stream().filter(of(manager)).toList());
     if (own == null || own.readOnly() || own.equals(latest(ofThread))) {
       return false;
@@ -82,25 +84,35 @@ final class NestedManagers {
     }
   }
 
-  /** Emits whether the manager has a transaction in that context, and leaves the context as is. */
-  static Mono<Boolean> hasTransaction(
-      ReactiveTransactionManager manager, TransactionContext context) {
-    return TransactionContextManager.currentContext()
-        .doOnNext(copy -> copy.getResources().putAll(context.getResources()))
-        .then(Mono.defer(() -> manager.getReactiveTransaction(JOIN)))
-        .map(TransactionExecution::hasTransaction)
-        .contextWrite(TransactionContextManager.createTransactionContext());
+  /**
+   * Returns whether the manager has a writable transaction that is not a reactive flow's innermost.
+   * The resource of a suspended transaction is not bound.
+   */
+  boolean isOuterIn(ContextView flow, TransactionManager manager) {
+    TransactionContext context = flow.getOrDefault(TransactionContext.class, null);
+    if (context == null) {
+      return false;
+    }
+    List<Open> ofFlow =
+        find(each -> each.owner() != null && context.getResources().containsValue(each.owner()));
+    Open own = latest(ofFlow.stream().filter(of(manager)).toList());
+    return own != null
+        && !own.readOnly()
+        && !(context.isActualTransactionActive() && own.equals(latest(ofFlow)));
   }
 
-  /**
-   * Returns whether the manager has a writable transaction, but the reactive commit that is now
-   * ending is another manager's. A listener cannot tell flows apart, so the answer is also false
-   * while the manager commits in another flow.
-   */
-  boolean isOuterAtCommit(ReactiveTransactionManager manager) {
-    List<Open> own = find(of(manager));
-    return own.stream().anyMatch(each -> !each.readOnly())
-        && own.stream().noneMatch(Open::committing);
+  /** A listener is not given the flow, and Spring has no accessor for a transaction's resource. */
+  private static @Nullable Object resourceOf(TransactionExecution execution) {
+    if (!(execution instanceof GenericReactiveTransaction reactive)) {
+      return null;
+    }
+    Object transaction = reactive.getTransaction();
+    List<@Nullable Object> resources = new ArrayList<>();
+    ReflectionUtils.doWithFields(
+        transaction.getClass(),
+        field -> resources.add(field.trySetAccessible() ? field.get(transaction) : null),
+        field -> ResourceHolder.class.isAssignableFrom(field.getType()));
+    return resources.isEmpty() ? null : resources.get(0);
   }
 
   private static Predicate<Open> of(TransactionManager manager) {
@@ -118,14 +130,11 @@ final class NestedManagers {
   }
 
   private synchronized void add(TransactionExecution transaction, TransactionManager manager) {
-    Thread thread = manager instanceof PlatformTransactionManager ? Thread.currentThread() : null;
-    open.put(transaction, new Open(manager, thread, ++lastNumber, transaction.isReadOnly(), false));
-  }
-
-  private synchronized void markCommitting(TransactionExecution transaction) {
-    open.computeIfPresent(
-        transaction,
-        (same, was) -> new Open(was.manager(), was.thread(), was.number(), was.readOnly(), true));
+    Object owner =
+        manager instanceof PlatformTransactionManager
+            ? Thread.currentThread()
+            : resourceOf(transaction);
+    open.put(transaction, new Open(manager, owner, ++lastNumber, transaction.isReadOnly()));
   }
 
   private synchronized void remove(TransactionExecution transaction) {
@@ -143,13 +152,6 @@ final class NestedManagers {
     public void afterBegin(TransactionExecution transaction, @Nullable Throwable failure) {
       if (arePossible() && failure == null && transaction.isNewTransaction()) {
         add(transaction, manager);
-      }
-    }
-
-    @Override
-    public void beforeCommit(TransactionExecution transaction) {
-      if (arePossible()) {
-        markCommitting(transaction);
       }
     }
 

@@ -14,5 +14,13 @@ import org.jspecify.annotations.Nullable;
  */
 record Participation(@Nullable State retention, boolean transactional, boolean mayBorrow) {
 
-  static final Participation DIRECT_CALL = new Participation(null, false, true);
+  static final Participation BORROWER = new Participation(null, false, true);
+
+  /**
+   * Returns whether the call's {@code maxHold} or fixed lease ends with it, if the lock lasts
+   * longer.
+   */
+  boolean limitsOnlyItself() {
+    return retention != null && retention != State.UNTIL_COMMIT;
+  }
 }

@@ -141,16 +141,12 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
 
   @Override
   public Mono<Void> beforeCompletion() {
-    return Mono.fromRunnable(
-        state.get() == State.COMMITTING
-            ? locks.directLocks()::warnIfReleased
-            : locks::onRollingBack);
+    return state.get() == State.COMMITTING ? Mono.empty() : Mono.fromRunnable(locks::onRollingBack);
   }
 
   @Override
   public Mono<Void> afterCommit() {
-    return Mono.fromRunnable(locks::runCommitChecks)
-        .then(Mono.defer(locks::completeAndAwaitReleases));
+    return Mono.defer(locks::completeAndAwaitReleases);
   }
 
   @Override

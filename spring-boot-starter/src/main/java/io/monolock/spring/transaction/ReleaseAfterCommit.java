@@ -57,7 +57,7 @@ final class ReleaseAfterCommit {
         followsOwner |= owner.equals(callback);
       }
       callbacks.add(new LossReport());
-      replaceCallbacks(callbacks);
+      CacheWrites.replaceCallbacks(callbacks);
     }
   }
 
@@ -77,7 +77,7 @@ final class ReleaseAfterCommit {
     // A release at the completion must precede event listeners that have the same order.
     callbacks.remove(owner);
     callbacks.add(0, owner);
-    replaceCallbacks(callbacks);
+    CacheWrites.replaceCallbacks(callbacks);
     awaitsCacheWrite = true;
     callbackStartedAt = System.nanoTime();
   }
@@ -109,16 +109,6 @@ final class ReleaseAfterCommit {
 
   private static List<TransactionSynchronization> callbacks() {
     return TransactionSynchronizationManager.getSynchronizations();
-  }
-
-  /**
-   * Registers all callbacks again, because Spring runs callbacks of equal order in registration
-   * order, and can only append.
-   */
-  private static void replaceCallbacks(List<TransactionSynchronization> callbacks) {
-    TransactionSynchronizationManager.clearSynchronization();
-    TransactionSynchronizationManager.initSynchronization();
-    callbacks.forEach(TransactionSynchronizationManager::registerSynchronization);
   }
 
   /** Runs last, because Spring skips the callbacks that follow a failure. */

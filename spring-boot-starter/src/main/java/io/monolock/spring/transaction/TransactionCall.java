@@ -9,9 +9,11 @@ import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
+import io.monolock.internal.adapter.GrantedLock;
 import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.LockOperators;
+import io.monolock.reactor.internal.ReenteredLock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -50,6 +52,8 @@ final class TransactionCall {
     ENDED
   }
 
+  private static final Duration SHORTEST_TTL = Duration.ofMillis(10);
+
   private final LockRequest request;
   private final Participation participation;
   private final CallerTransactions caller;
@@ -66,14 +70,13 @@ final class TransactionCall {
       LockRequest request,
       Participation participation,
       CallerTransactions caller,
-      Predicate<TransactionCall> isEnclosing,
-      TransactionWarnings warnings) {
+      Predicate<TransactionCall> isEnclosing) {
     this.request = request;
     this.participation = participation;
     this.caller = caller;
     this.transaction = Objects.requireNonNullElseGet(caller.current(), TransactionLocks::none);
     this.isEnclosing = isEnclosing;
-    this.collector = new LockCollector(this, transaction, warnings);
+    this.collector = new LockCollector(this, transaction);
   }
 
   LockRequest request() {
@@ -95,7 +98,10 @@ final class TransactionCall {
       Flux<Lock> acquisition =
           inLocks(
               enterGate().thenMany(collector.collect()),
-              locker -> locker.acquire(request.keys(), withRemainingWait(options)));
+              locker ->
+                  locker
+                      .acquire(request.keys(), withRemainingWait(options))
+                      .doOnNext(this::allowHandover));
       T result =
           blocking.withLockFrom(
               request.keys(),
@@ -111,6 +117,23 @@ final class TransactionCall {
       throw failure;
     } finally {
       BlockingSteps.await(end());
+    }
+  }
+
+  /** Lets a direct call's body keep its keys beyond the commit, as it can without a transaction. */
+  private void allowHandover(Lock lock) {
+    List<Lock> handles = handles();
+    if (request.declaration() == null
+        && lock instanceof ReenteredLock reentered
+        && handles.size() == 1
+        && handles.get(0) instanceof GrantedLock granted
+        && granted.keys().equals(lock.keys())) {
+      reentered.keepThrough(
+          time ->
+              granted
+                  .extend(TransactionLock.longer(time, SHORTEST_TTL))
+                  .then(Mono.fromSupplier(() -> granted.holdAtLeastFor(time)))
+                  .onErrorReturn(LockLostException.class, false));
     }
   }
 
@@ -163,16 +186,16 @@ final class TransactionCall {
   }
 
   private <T> Flux<T> inLocks(Flux<Void> collection, Function<ReactiveLocker, Publisher<T>> scope) {
-    Flux<T> result = collection.thenMany(Flux.defer(() -> openScope(scope)));
-    // A direct call is explained and watched by the locker's acquisition operator.
-    return request.declaration() == null
-        ? result
-        : result
-            .onErrorMap(
-                LockNotAcquiredException.class,
-                busy ->
-                    state == State.RUNNING || request.mayBeSkipped() ? busy : caller.explain(busy))
-            .contextWrite(Context.of(LockRequest.class, request));
+    return collection
+        .thenMany(Flux.defer(() -> openScope(scope)))
+        .onErrorMap(
+            LockNotAcquiredException.class,
+            busy -> state == State.RUNNING || request.mayBeSkipped() ? busy : caller.explain(busy))
+        .contextWrite(Context.of(LockRequest.class, request));
+  }
+
+  private List<Lock> handles() {
+    return locks().stream().flatMap(held -> held.handlesFor(request.keys()).stream()).toList();
   }
 
   private <T> Flux<T> openScope(Function<ReactiveLocker, Publisher<T>> scope) {
@@ -180,8 +203,7 @@ final class TransactionCall {
       return Flux.never(); // The subscriber has cancelled.
     }
     transaction.gate().admitWaitingCalls();
-    List<Lock> handles =
-        locks().stream().flatMap(held -> held.handlesFor(request.keys()).stream()).toList();
+    List<Lock> handles = handles();
     return Flux.from(scope.apply(handles.isEmpty() ? request.locker() : request.reentrantLocker()))
         .contextWrite(
             outer -> {
@@ -217,6 +239,10 @@ final class TransactionCall {
   void onWorkStopping(CompletableFuture<?> end) {
     workStopped = end;
     locks().forEach(held -> held.outlast(end));
+  }
+
+  void keepUntilCommit() {
+    locks().forEach(TransactionLock::keepUntilCommit);
   }
 
   boolean hasEnded() {

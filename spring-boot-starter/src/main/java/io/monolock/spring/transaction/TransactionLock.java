@@ -5,6 +5,7 @@ import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockMode;
 import io.monolock.LockOptions;
+import io.monolock.internal.adapter.GrantedLock;
 import io.monolock.reactor.ReentrantLocker;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -52,6 +53,12 @@ final class TransactionLock {
     Duration remainderOf(Duration sinceGrant) {
       return sinceGrant.minusNanos(System.nanoTime() - time);
     }
+
+    Duration remainingMinimumHold() {
+      return lock instanceof GrantedLock granted
+          ? granted.remainingMinimumHold()
+          : remainderOf(options.holdAtLeast());
+    }
   }
 
   private final ReentrantLocker locker;
@@ -79,7 +86,7 @@ final class TransactionLock {
   /** Creates a lock whose first user is the call that has acquired it. */
   TransactionLock(TransactionCall call, Lock lock) {
     this.locker = call.request().reentrantLocker();
-    this.limitsEachCall = call.participation().retention() == State.LENDABLE;
+    this.limitsEachCall = call.participation().limitsOnlyItself();
     users.add(call);
     addGrant(lock, call.request().options());
   }
@@ -130,6 +137,11 @@ final class TransactionLock {
     } else if (user.transactional() && state == State.LENDABLE) {
       advanceTo(State.UNTIL_COMMIT);
     }
+  }
+
+  /** Keeps the lock for a cache write that a read-only transaction defers. */
+  void keepUntilCommit() {
+    advanceTo(State.LENDABLE);
   }
 
   /** Removes a user. */
@@ -299,7 +311,7 @@ final class TransactionLock {
   /** Returns what is left of {@code holdAtLeast} for any of the keys, or zero. */
   Duration remainingMinimumHold(Collection<String> keys) {
     return latestGrantsOf(keys).stream()
-        .map(grant -> grant.remainderOf(grant.options().holdAtLeast()))
+        .map(Grant::remainingMinimumHold)
         .reduce(Duration.ZERO, TransactionLock::longer);
   }
 

@@ -4,6 +4,7 @@ package io.monolock.spring.transaction;
 import io.monolock.LockException;
 import io.monolock.LockLostException;
 import io.monolock.reactor.ReentrantLocker;
+import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -13,7 +14,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
@@ -32,13 +32,12 @@ final class TransactionLocks {
   private final boolean readOnly;
   private final CallGate gate = new CallGate();
   private final DirectLocks directLocks = new DirectLocks();
-  private final Map<String, Runnable> commitChecks = new ConcurrentHashMap<>();
 
   // Guarded by this.
   private final Set<TransactionLock> locks = new LinkedHashSet<>();
   private final Set<TransactionLock> borrowed = new LinkedHashSet<>();
   private final Map<LockerKey, TransactionLock> latestByKey = new HashMap<>();
-  private long watchedCalls;
+  private int cachingCalls;
 
   private volatile @Nullable LockException veto;
   private volatile boolean completed;
@@ -57,6 +56,10 @@ final class TransactionLocks {
     return name;
   }
 
+  String shownName() {
+    return name == null ? "(unnamed)" : LockKeys.escaped(name);
+  }
+
   boolean isReadOnly() {
     return readOnly;
   }
@@ -73,18 +76,13 @@ final class TransactionLocks {
     return directLocks;
   }
 
-  /** Registers one check per method, to run when a reactive transaction has committed. */
-  void checkAtCommit(String method, Runnable check) {
-    commitChecks.putIfAbsent(method, check);
+  /** Returns how many calls are known to have deferred a cache write. */
+  synchronized int cachingCalls() {
+    return cachingCalls;
   }
 
-  void runCommitChecks() {
-    commitChecks.values().forEach(Runnable::run);
-  }
-
-  /** Counts a call that is watched for cache writes, and returns the total. */
-  synchronized long countWatchedCall() {
-    return ++watchedCalls;
+  synchronized void countCachingCall() {
+    cachingCalls++;
   }
 
   /** Takes ownership of a lock, or of further keys of one. */
@@ -120,11 +118,6 @@ final class TransactionLocks {
       }
     }
     return List.copyOf(found);
-  }
-
-  /** Returns whether all keys of a running call will stay locked until the commit. */
-  boolean keepsUntilCommit(LockRequest request) {
-    return locksFor(request).stream().allMatch(TransactionLock::lastsUntilCommit);
   }
 
   private synchronized @Nullable TransactionLock latest(LockerKey key) {
@@ -166,7 +159,7 @@ final class TransactionLocks {
     return Flux.fromIterable(Stream.concat(locks.stream(), borrowed.stream()).toList())
         .concatMap(TransactionLock::verify)
         .onErrorStop()
-        .then();
+        .then(directLocks.verify(shownName()));
   }
 
   /** Reports that the transaction is about to end, so that a retry waits for its locks. */

@@ -3,7 +3,11 @@ package io.monolock.spring.transaction;
 
 import static java.util.Objects.requireNonNull;
 
+import io.monolock.Lock;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.adapter.AcquisitionHook;
+import io.monolock.reactor.ReentrantLocker;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.target.AbstractBeanFactoryBasedTargetSource;
@@ -14,15 +18,18 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationContextAware;
 import org.springframework.core.PriorityOrdered;
 import org.springframework.transaction.ConfigurableTransactionManager;
+import reactor.core.publisher.Mono;
 
-/**
- * Connects the transaction managers and the locker builder of a context to {@link Transactions}.
- */
+/** Connects the transaction managers and the lockers of a context to {@link Transactions}. */
 public final class TransactionPostProcessor
     implements BeanPostProcessor, PriorityOrdered, ApplicationContextAware {
 
   private final int lockOrder;
   private @Nullable Transactions transactions;
+
+  /** One instance, so that a locker from the builder bean does not get it twice. */
+  private final UnaryOperator<Mono<Lock>> watch =
+      acquisition -> transactions().watchDirectAcquisition(acquisition);
 
   /** Takes the order of the lock advice. */
   public TransactionPostProcessor(int lockOrder) {
@@ -51,7 +58,10 @@ public final class TransactionPostProcessor
       transactions().listenTo(manager);
     } else if (bean instanceof ReactiveLocker.Builder builder
         && name.equals("monolockLockerBuilder")) {
-      return builder.onEachAcquisition(transactions()::watchDirectAcquisition);
+      return builder.onEachAcquisition(watch);
+    } else if ((bean instanceof ReentrantLocker view ? view.unwrap() : bean)
+        instanceof AcquisitionHook locker) {
+      locker.onEachAcquisition(watch);
     } else if (!forwardsToBean(bean)) {
       BatchJobs.listenIfJob(bean);
     }

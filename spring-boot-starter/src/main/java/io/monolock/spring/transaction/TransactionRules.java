@@ -42,7 +42,6 @@ final class TransactionRules {
 
   private final Map<Declaration, Optional<Advice>> advices = new ConcurrentHashMap<>();
   private final Map<Declaration, TransactionManager> managers = new ConcurrentHashMap<>();
-  private final Map<Declaration, Boolean> cacheUsers = new ConcurrentHashMap<>();
 
   TransactionRules(BeanFactory beans, int lockOrder, @Nullable Boolean holdUntilCommit) {
     this.beans = beans;
@@ -56,10 +55,11 @@ final class TransactionRules {
     return advice != null && advice.order() > lockOrder && advice.suspends();
   }
 
-  Participation participation(
-      Declaration method, LockOptions options, @Nullable TransactionLocks joined) {
-    boolean transactional = adviceOf(method) != null;
-    boolean protectsData = transactional || Boolean.TRUE.equals(explicitSetting(method));
+  Participation participation(LockRequest request, @Nullable TransactionLocks joined) {
+    Declaration method = request.declaration();
+    LockOptions options = request.options();
+    boolean transactional = method != null && adviceOf(method) != null;
+    boolean protectsData = transactional || Boolean.TRUE.equals(explicitSetting(method, options));
     State retention;
     if (joined == null || !mayHoldUntilCommit(method, options)) {
       retention = null;
@@ -89,18 +89,16 @@ final class TransactionRules {
     return advice != null && advice.attribute().isReadOnly();
   }
 
-  boolean usesCache(Declaration method) {
-    return cacheUsers.computeIfAbsent(method, CacheWrites::mayBeMadeBy);
-  }
-
   /** A permit limits concurrency and protects no data, so a transaction does not keep it. */
-  boolean mayHoldUntilCommit(Declaration method, LockOptions options) {
+  boolean mayHoldUntilCommit(@Nullable Declaration method, LockOptions options) {
     return LockMode.of(options) != LockMode.PERMIT
-        && !Boolean.FALSE.equals(explicitSetting(method));
+        && !Boolean.FALSE.equals(explicitSetting(method, options));
   }
 
-  private @Nullable Boolean explicitSetting(Declaration method) {
-    return method.holdUntilCommit() != null ? method.holdUntilCommit() : holdUntilCommit;
+  private @Nullable Boolean explicitSetting(@Nullable Declaration method, LockOptions options) {
+    return method != null && method.holdUntilCommit() != null
+        ? method.holdUntilCommit()
+        : options.holdUntilCommit().orElse(holdUntilCommit);
   }
 
   /** Warns if the transaction would not cover the work, or the lock would not cover the commit. */

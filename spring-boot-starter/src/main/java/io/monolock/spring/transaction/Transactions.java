@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.transaction;
 
-import static java.util.Objects.requireNonNull;
-
 import io.monolock.Lock;
-import io.monolock.LockMode;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.blocking.BlockingLock;
 import io.monolock.blocking.BlockingLocker;
+import io.monolock.internal.adapter.GrantedLock;
+import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.LockOperators;
-import io.monolock.reactor.ReentrantLocker;
 import io.monolock.spring.transaction.LockRequest.Declaration;
-import io.monolock.store.LockKeys;
+import io.monolock.spring.transaction.TransactionLock.State;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -28,6 +27,7 @@ import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.reactive.AbstractReactiveTransactionManager;
 import org.springframework.transaction.reactive.TransactionContext;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -42,7 +42,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   private final ReactiveCommits commits = new ReactiveCommits(Schedulers::parallel);
   private final CommitGuard commitGuard = new CommitGuard();
   private final NestedManagers nestedManagers = new NestedManagers();
-  private final EarlyReleases earlyReleases;
+  private final CallChecks checks;
 
   /**
    * Creates the integration without asking for any bean.
@@ -52,7 +52,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
    */
   Transactions(BeanFactory beans, int lockOrder, @Nullable Boolean holdUntilCommit) {
     this.rules = new TransactionRules(beans, lockOrder, holdUntilCommit);
-    this.earlyReleases = new EarlyReleases(rules, nestedManagers, warnings);
+    this.checks = new CallChecks(rules, nestedManagers);
   }
 
   // Setup
@@ -101,40 +101,42 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   // Locked methods
 
   /** Runs a plain method on the calling thread, where every running call encloses it. */
-  public <T, E extends Throwable> T run(
+  public <T extends @Nullable Object, E extends Throwable> T run(
       LockRequest request, BlockingLocker locker, BlockingLocker.Body<T, E> body) throws E {
     CallerTransactions caller = seenBy(request, BlockingSynchronization.ofThread(warnings));
-    return run(request, locker, earlyReleases.watch(request, caller, body), caller);
-  }
-
-  private <T, E extends Throwable> T run(
-      LockRequest request,
-      BlockingLocker locker,
-      BlockingLocker.Body<T, E> body,
-      CallerTransactions caller)
-      throws E {
+    checks.requireInnermost(
+        request,
+        caller,
+        BlockingLock.current().map(BlockingLock::reactive),
+        nestedManagers::isOuterOnThread);
+    TransactionLocks joined = caller.current();
+    BlockingLocker.Body<T, E> work =
+        joined == null && rules.mayHoldUntilCommit(request.declaration(), request.options())
+            ? CacheWrites.performedAfter(body)
+            : body;
     if (caller.isEmpty()) {
-      return locker.withLock(request.keys(), request.options(), body);
+      return locker.withLock(request.keys(), request.options(), work);
     }
     TransactionCall call = newCall(request, caller, anyCall -> true);
-    List<TransactionLock> borrowed = new ArrayList<>();
-    for (TransactionLock held : caller.suspendedLocksFor(request)) {
-      if (call.participation().mayBorrow() && held.canBeLentTo(request)) {
-        borrowed.add(held);
-      } else {
-        requireNoDeadlock(request, held);
-      }
-    }
-    borrowed.forEach(held -> warnings.lentAcrossTransactions(request, held));
-    return call.run(locker, borrowed, body);
+    List<TransactionLock> borrowed = checks.borrow(request, call.participation(), caller);
+    return call.run(
+        locker,
+        borrowed,
+        joined != null && call.participation().retention() == State.UNTIL_CALLS_END
+            ? CacheWrites.reportedAfter(work, joined, call::keepUntilCommit)
+            : work);
   }
 
   /** Runs a reactive method for one subscriber. The result is a Mono if the work is. */
   public Publisher<Object> run(LockRequest request, ContextView context, Publisher<Object> work) {
     CallerTransactions caller =
         seenBy(request, ReactiveSynchronization.ofSubscriber(context, commits));
-    caller.suspendedLocksFor(request).forEach(held -> requireNoDeadlock(request, held));
-    earlyReleases.watch(request, caller, context);
+    caller.suspendedLocksFor(request).forEach(held -> CallChecks.requireNoDeadlock(request, held));
+    checks.requireInnermost(
+        request,
+        caller,
+        CurrentLock.of(context),
+        manager -> nestedManagers.isOuterIn(context, manager));
     if (caller.isEmpty()) {
       caller = BlockingSynchronization.ofThread(warnings).withoutJoining();
     }
@@ -177,43 +179,24 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   }
 
   private CallerTransactions seenBy(LockRequest request, CallerTransactions caller) {
-    return caller.current() != null && rules.suspends(requireNonNull(request.declaration()))
+    Declaration method = request.declaration();
+    return caller.current() != null && method != null && rules.suspends(method)
         ? caller.withoutJoining()
         : caller;
   }
 
   private TransactionCall newCall(
       LockRequest request, CallerTransactions caller, Predicate<TransactionCall> isEnclosing) {
-    Participation participation =
-        rules.participation(
-            requireNonNull(request.declaration()), request.options(), caller.current());
-    return new TransactionCall(request, participation, caller, isEnclosing, warnings);
-  }
-
-  /** Fails if a call would wait for a lock of a transaction that is suspended for that call. */
-  private static void requireNoDeadlock(LockRequest request, TransactionLock held) {
-    boolean compatible = held.isShared() && request.isShared();
-    boolean skipped = request.mayBeSkipped() && !held.remainingMinimumHold(request.keys()).isZero();
-    // Inside a running call, a reentrant or skippable call does not wait: it reenters or is
-    // skipped.
-    boolean mayNest = request.locker() instanceof ReentrantLocker || request.mayBeSkipped();
-    if (!compatible && !skipped && !(mayNest && held.isUsedBy(anyCall -> true))) {
-      throw new IllegalStateException(
-          request.callerName()
-              + ": a suspended transaction of the caller holds the lock on "
-              + LockKeys.shown(held.keys())
-              + " until it completes. Run this method in that transaction, or set"
-              + " holdUntilCommit = false on the method that took the lock.");
-    }
+    Participation participation = rules.participation(request, caller.current());
+    return new TransactionCall(request, participation, caller, isEnclosing);
   }
 
   // Direct calls to a locker
 
   @Override
   public boolean appliesTo(ReactiveLocker locker, Collection<String> keys, LockOptions options) {
-    CallerTransactions caller = BlockingSynchronization.ofThread(warnings);
-    return !caller.isEmpty()
-        && !caller.withoutJoining().lendableTo(LockRequest.direct(locker, keys, options)).isEmpty();
+    return TransactionSynchronizationManager.isSynchronizationActive()
+        || !BlockingSynchronization.ofThread(warnings).isEmpty();
   }
 
   @Override
@@ -223,16 +206,20 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
       LockOptions options,
       BlockingLocker.Body<T, E> body)
       throws E {
-    CallerTransactions caller = BlockingSynchronization.ofThread(warnings);
-    LockRequest request = LockRequest.direct(next.reactive(), keys, options);
-    caller.lendableTo(request).forEach(each -> warnings.lentAcrossTransactions(request, each));
-    CallerTransactions lenders = caller.withoutJoining();
-    return new TransactionCall(
-            request, Participation.DIRECT_CALL, lenders, anyCall -> true, warnings)
-        .run(next, lenders.lendableTo(request), body);
+    return run(LockRequest.direct(next.reactive(), keys, options), next, body);
   }
 
-  /** Skips the acquisitions of locked methods, which have their request in the context. */
+  @Override
+  public void beforeUnlimitedWait(ReactiveLocker locker, String key, LockOptions options) {
+    CallChecks.requireWaitCanEnd(
+        LockRequest.direct(locker, List.of(key), options),
+        BlockingSynchronization.ofThread(warnings));
+  }
+
+  /**
+   * Skips the acquisitions of calls that come through here, which have their request in the
+   * context.
+   */
   Mono<Lock> watchDirectAcquisition(Mono<Lock> acquisition) {
     return Mono.deferContextual(
         context -> {
@@ -242,19 +229,26 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
           CallerTransactions reactive = ReactiveSynchronization.ofSubscriber(context, commits);
           CallerTransactions caller =
               reactive.isEmpty() ? BlockingSynchronization.ofThread(warnings) : reactive;
-          return caller.isEmpty()
-              ? acquisition
-              : acquisition
-                  .doOnNext(lock -> watch(lock, caller.current()))
-                  .onErrorMap(LockNotAcquiredException.class, caller::explain);
+          if (caller.isEmpty()) {
+            return acquisition;
+          }
+          Mono<Lock> explained =
+              acquisition.onErrorMap(LockNotAcquiredException.class, caller::explain);
+          TransactionLocks joined = caller.current();
+          return joined != null
+                  && !joined.isReadOnly()
+                  && (!reactive.isEmpty() || AwaitedSubscriptions.isAwaited(context))
+              ? explained.doOnNext(lock -> watch(lock, joined, caller))
+              : explained;
         });
   }
 
-  private void watch(Lock lock, @Nullable TransactionLocks transaction) {
-    if (transaction != null && !transaction.isReadOnly() && lock.mode() != LockMode.PERMIT) {
-      transaction
-          .directLocks()
-          .watch(lock, () -> warnings.releasedBeforeCommit(transaction, lock.keys()));
+  private void watch(Lock lock, TransactionLocks joined, CallerTransactions caller) {
+    // A transaction's own read lock covers a second reader.
+    if (lock instanceof GrantedLock granted
+        && rules.mayHoldUntilCommit(null, granted.options())
+        && !(granted.options().shared() && caller.heldKeys().containsAll(lock.keys()))) {
+      joined.directLocks().watch(granted);
     }
   }
 }

@@ -103,6 +103,9 @@ class CallerTransactionTest {
       work.run();
     }
 
+    @Locked(key = "a", shared = true, holdUntilCommit = false)
+    void readAndRelease() {}
+
     @Locked(key = "a", permits = 2)
     void limited(Runnable work) {
       work.run();
@@ -392,16 +395,42 @@ class CallerTransactionTest {
   }
 
   @Test
-  void writeAfterReadReplacesReadLock() {
+  void writeAfterReadIsRefused() {
+    assertThatThrownBy(
+            () ->
+                inTransaction(
+                    () -> {
+                      accounts.read(() -> {});
+                      accounts.pay(this::deposit);
+                    }))
+        .isInstanceOf(IllegalStateException.class)
+        .hasMessageContainingAll("pay(", "[a]", "write lock first", "holdUntilCommit = false");
+
+    assertThat(balance()).isZero();
+  }
+
+  @Test
+  void writeBeforeReadOrWithOptOutRuns() {
+    inTransaction(
+        () -> {
+          accounts.pay(() -> {});
+          accounts.read(() -> {});
+          accounts.pay(this::deposit);
+        });
+    inTransaction(
+        () -> {
+          accounts.readAndRelease();
+          accounts.pay(this::deposit);
+        });
     inTransaction(
         () -> {
           accounts.read(() -> {});
           assertThat(instances.isLocked("a")).isTrue();
-          accounts.pay(this::deposit);
+          accounts.payAndRelease(this::deposit);
           assertThat(instances.isLocked("a:shared")).isFalse();
         });
 
-    assertThat(balance()).isOne();
+    assertThat(balance()).isEqualTo(3);
   }
 
   @Test
@@ -435,6 +464,7 @@ class CallerTransactionTest {
         () ->
             blocking.withLock(
                 "a",
+                blocking.reactive().defaults().holdUntilCommit(false),
                 lock -> {
                   accounts.reenter(this::deposit);
                   return null;

@@ -5,22 +5,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.monolock.LockLostException;
-import io.monolock.blocking.BlockingLock;
 import io.monolock.spring.LockerBuilderCustomizer;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
 /** A lock that is held until commit only by default causes no avoidable failures. */
-@ExtendWith(OutputCaptureExtension.class)
 class DefaultHoldUntilCommitTest extends JdbcTransactionFixture {
 
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
@@ -87,8 +82,7 @@ class DefaultHoldUntilCommitTest extends JdbcTransactionFixture {
         () -> {
           call.run();
           assertThat(isHeld("a")).isTrue();
-          assertThat(blocking.tryWithLock("a", lock -> 1)).isEmpty();
-          assertThatThrownBy(() -> service.inNewTransaction(this::lockA))
+          assertThatThrownBy(() -> service.outsideTransaction(this::lockA))
               .hasMessageContaining("suspended transaction");
         };
     service.inReadOnlyTransaction(check);
@@ -135,37 +129,28 @@ class DefaultHoldUntilCommitTest extends JdbcTransactionFixture {
   }
 
   @Test
-  void suspendingCallsBorrowLockWithOneWarning(CapturedOutput output) {
+  void callsThatWriteInNoTransactionBorrowLock() {
     commit(
         this::lockA,
         () -> service.outsideTransaction(this::lockA),
-        () -> service.inNewTransaction(() -> service.inNewTransaction(this::lockA)),
-        () ->
-            service.inNewTransaction(
-                () -> {
-                  service.lock(List.of("a", "b"), NO_OP);
-                  assertThat(isHeld("b")).isTrue();
-                }),
+        () -> service.outsideTransaction(() -> blocking.withLock("a", lock -> 1)),
+        () -> service.outsideTransaction(() -> service.inReadOnlyTransaction(this::lockA)),
+        () -> service.inNewTransaction(service::read),
+        () -> service.inNewTransaction(service::optedOut),
+        () -> service.outsideTransaction(() -> service.lock(List.of("a", "b"), NO_OP)),
         () -> assertThat(List.of("a", "b")).filteredOn(this::isHeld).containsExactly("a"));
-
-    assertThat(warnings(output))
-        .singleElement()
-        .asString()
-        .contains("Methods.lock", "[a]", "uncommitted writes", "can also overwrite");
   }
 
   @Test
-  void blockingLockerBorrowsLockAndWarnsOnlyAcrossTransactions(CapturedOutput output) {
-    Runnable scope =
-        () ->
-            assertThat(blocking.interruptOnLoss(true).tryWithLock("a", BlockingLock::isValid))
-                .contains(true);
+  void lockIsNotLentToWriterInNewTransaction() {
+    for (Runnable call : List.<Runnable>of(this::lockA, () -> blocking.withLock("a", lock -> 1))) {
+      assertThatThrownBy(() -> commit(call, () -> service.inNewTransaction(call)))
+          .isInstanceOf(IllegalStateException.class)
+          .hasMessageContainingAll("[a]", "in that transaction", "holdUntilCommit = false");
 
-    commit(this::lockA, scope, scope, () -> assertThat(isHeld("a")).isTrue());
-    assertThat(warnings(output)).isEmpty();
-
-    commit(this::lockA, () -> service.inNewTransaction(scope));
-    assertThat(warnings(output)).singleElement().asString().contains("BlockingLocker", "[a]");
+      commit(call, call);
+      commit(service::optedOut, () -> service.inNewTransaction(call));
+    }
   }
 
   @Test
@@ -197,7 +182,7 @@ class DefaultHoldUntilCommitTest extends JdbcTransactionFixture {
   @Test
   void lossOfBorrowedLockVetoesBothTransactions() {
     startInVirtualTime();
-    Runnable inner = () -> commit(this::lockA, advanceSeconds(3_601));
+    Runnable inner = () -> commit(service::read, advanceSeconds(3_601));
 
     assertThatThrownBy(
             () ->

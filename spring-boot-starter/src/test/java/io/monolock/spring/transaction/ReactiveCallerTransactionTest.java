@@ -20,9 +20,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.extension.ExtendWith;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
@@ -36,7 +33,6 @@ import reactor.core.publisher.Sinks;
 
 /** A lock that is acquired inside an R2DBC transaction belongs to that transaction. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@ExtendWith(OutputCaptureExtension.class)
 class ReactiveCallerTransactionTest {
 
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -350,15 +346,40 @@ class ReactiveCallerTransactionTest {
   }
 
   @Test
-  void directLockInWritableTransactionIsReportedOnce(CapturedOutput output) {
-    Mono<Void> direct = application.getBean(ReactiveLocker.class).withLock("direct", Mono.empty());
+  void directLockThatEndsBeforeWritableTransactionPreventsCommit() {
+    ReactiveLocker locker = application.getBean(ReactiveLocker.class);
+    Mono<Void> direct = locker.withLock("direct", deposit);
 
+    for (Mono<Void> work : List.of(direct, accounts.pay(direct))) {
+      assertThatThrownBy(() -> accounts.inTransaction(work).block(TIMEOUT))
+          .isInstanceOf(IllegalStateException.class)
+          .hasMessageContainingAll("cannot commit", "[direct]");
+    }
+
+    assertThat(bank.balance()).isZero();
+  }
+
+  @Test
+  void directLockAroundOrApartFromTheTransactionCommits() {
+    ReactiveLocker locker = application.getBean(ReactiveLocker.class);
+    Mono<Void> direct = locker.withLock("direct", Mono.empty());
+
+    locker.withLock("direct", accounts.inTransaction(deposit)).block(TIMEOUT);
+    commit(locker.withLock("direct", locker.defaults().holdUntilCommit(false), deposit));
+    commit(Mono.fromFuture(direct::toFuture).then(deposit));
+    commit(accounts.payAndRelease(deposit).then(accounts.paySeparately(Mono.empty())));
     accounts.inReadOnlyTransaction(direct).block(TIMEOUT);
-    commit(accounts.payAndRelease(Mono.empty()).then(accounts.paySeparately(Mono.empty())));
-    assertThat(output).doesNotContain("ended before the transaction");
 
-    accounts.inTransaction(accounts.pay(direct)).repeat(1).blockLast(TIMEOUT);
-    assertThat(output.getAll()).containsOnlyOnce("[direct] ended before the transaction");
+    assertThat(bank.balance()).isEqualTo(4);
+  }
+
+  @Test
+  void writeAfterReadIsRefused() {
+    assertThatThrownBy(() -> commit(accounts.read(Mono.empty()).then(accounts.pay(deposit))))
+        .hasMessageContaining("write lock first");
+    commit(accounts.pay(deposit).then(accounts.read(Mono.empty())));
+
+    assertThat(bank.balance()).isOne();
   }
 
   @Test

@@ -17,7 +17,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.cache.Cache;
@@ -29,6 +28,8 @@ import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.PayloadApplicationEvent;
 import org.springframework.core.Ordered;
+import org.springframework.transaction.annotation.Propagation;
+import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.event.TransactionalApplicationListenerAdapter;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -219,18 +220,16 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
     public int fill() {
       return 1;
     }
-  }
 
-  static class Printer {
-    @Autowired Caches forOtherMethods;
-
-    @Locked(key = "printer")
-    void print(Runnable otherBean) {
-      otherBean.run();
+    @Locked(key = "a")
+    @CachePut("balances")
+    @Transactional(propagation = Propagation.REQUIRES_NEW)
+    public int fillSeparately() {
+      return 1;
     }
   }
 
-  @EnableCaching
+  @EnableCaching(order = Ordered.LOWEST_PRECEDENCE - 1) // outside the transaction advice
   static class Caches extends SimpleCacheManager {
     Caches(Cache cache) {
       setCaches(List.of(cache));
@@ -249,32 +248,24 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
   }
 
   @Test
-  void otherBeansWriteInReadOnlyCallerIsNotReported(CapturedOutput output) {
-    Printer printer = startWithCaches(Printer.class);
-
-    service.inReadOnlyTransaction(() -> printer.print(() -> cache.put("n", 1)));
-
-    assertThat(warnings(output)).isEmpty();
-  }
-
-  @Test
-  void ownWriteInReadOnlyCallerIsReportedUnlessLockLastsUntilCommit(CapturedOutput output) {
+  void readOnlyCallerKeepsLockOnlyForDeferredWrite() {
     Balances balances = startWithCaches(Balances.class);
-    service.inTransaction(balances::fill);
-    service.inReadOnlyTransaction(
-        () -> {
-          service.explicit();
-          balances.fill();
-        });
-    assertThat(warnings(output)).isEmpty();
 
     service.inReadOnlyTransaction(balances::fill);
+    service.inReadOnlyTransaction(() -> service.lock("a", () -> cache.evict("n")));
+    service.inReadOnlyTransaction(() -> blocking.withLock("a", lock -> clearCache()));
+    service.inReadOnlyTransaction(
+        () -> {
+          cache.put("n", 1);
+          service.lock("a", NO_OP);
+        });
 
-    assertThat(events).containsExactly("put locked", "put locked", "put free");
-    assertThat(warnings(output))
-        .singleElement()
-        .asString()
-        .contains("fill(", "[a]", "defers", "holdUntilCommit = true");
+    assertThat(events).containsExactly("put locked", "evict locked", "clear locked", "put free");
+  }
+
+  private int clearCache() {
+    cache.clear();
+    return 0;
   }
 
   @Test
@@ -338,18 +329,17 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
   }
 
   @Test
-  void writeThatOutlastsLockOfMethodIsReportedOnce(CapturedOutput output) {
+  void callThatJoinsNoTransactionWritesUnderItsLock() {
+    Balances balances = startWithCaches(Balances.class);
     Runnable evict = () -> service.lock("a", () -> cache.evict("n"));
-    evict.run();
-    service.inTransaction(evict);
-    service.inTransaction(() -> service.outsideTransaction(() -> service.lock("a", NO_OP)));
-    assertThat(warnings(output)).isEmpty();
 
-    for (int i = 0; i < 2; i++) {
-      service.inTransaction(() -> service.outsideTransaction(evict));
-    }
+    service.inTransaction(
+        () -> {
+          cache.clear();
+          balances.fillSeparately();
+          service.outsideTransaction(evict);
+        });
 
-    assertThat(events).containsExactly("evict locked", "evict locked", "evict free", "evict free");
-    assertThat(warnings(output)).singleElement().asString().contains("lock(", "[a]", "defers");
+    assertThat(events).containsExactly("put locked", "evict locked", "clear free");
   }
 }

@@ -97,8 +97,7 @@ class TransactionCallTest {
         LockRequest.direct(locker, List.of("order"), locker.defaults().ttl(Duration.ofHours(1))),
         new Participation(TransactionLock.State.UNTIL_COMMIT, true, false),
         ReactiveSynchronization.ofSubscriber(context, commits),
-        other -> false,
-        new TransactionWarnings());
+        other -> false);
   }
 
   private LockOptions optionsAfterWaitOf(Duration waitAtMost) {
@@ -106,10 +105,9 @@ class TransactionCallTest {
     TransactionCall call =
         new TransactionCall(
             LockRequest.direct(locker, List.of("order"), options),
-            Participation.DIRECT_CALL,
+            Participation.BORROWER,
             CallerTransactions.NONE,
-            other -> false,
-            new TransactionWarnings());
+            other -> false);
     await().until(() -> call.remainingWait().isZero());
     return call.withRemainingWait(options);
   }

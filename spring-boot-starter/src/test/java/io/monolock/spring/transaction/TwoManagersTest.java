@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.transaction;
 
-import static io.monolock.spring.transaction.JdbcTransactionFixture.warnings;
-import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_NOT_SUPPORTED;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_REQUIRED;
 import static org.springframework.transaction.TransactionDefinition.PROPAGATION_REQUIRES_NEW;
@@ -17,12 +17,9 @@ import java.util.List;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Qualifier;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
@@ -40,12 +37,12 @@ import org.springframework.transaction.support.DefaultTransactionDefinition;
 import org.springframework.transaction.support.TransactionTemplate;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.test.StepVerifier;
 
 /**
  * A method of the stock manager is called inside transactions of two managers. A nesting lists them
  * from the outside in, each with an optional {@code :new}, {@code :none} or {@code :read}.
  */
-@ExtendWith(OutputCaptureExtension.class)
 class TwoManagersTest {
 
   private static final Duration LIMIT = Duration.ofSeconds(60);
@@ -197,18 +194,18 @@ class TwoManagersTest {
         "stock orders orders:none",
         "stock messages"
       })
-  void joiningOuterTransactionIsReportedOnce(String nesting, CapturedOutput output) {
-    callIn(nesting, stock::reserve);
-    callIn(nesting, stock::reserve);
-
-    assertThat(warnings(output))
-        .singleElement()
-        .asString()
-        .contains("Stock.reserve()", "[item]", "another manager", "move the lock");
+  void joiningOuterTransactionIsRefused(String nesting) {
+    assertThatThrownBy(() -> callIn(nesting, stock::reserve))
+        .isInstanceOf(IllegalStateException.class)
+        .hasMessageContainingAll("Stock.reserve()", "[item]", "another manager", "move the lock");
   }
 
   @Test
-  void lockThatCoversItsTransactionIsNotReported(CapturedOutput output) {
+  void lockThatCoversItsTransactionIsAccepted() {
+    assertThatCode(this::callUnderCoveringLocks).doesNotThrowAnyException();
+  }
+
+  private void callUnderCoveringLocks() {
     stock.reserve();
     for (String nesting :
         List.of(
@@ -231,42 +228,48 @@ class TwoManagersTest {
           callIn("orders", () -> {});
           stock.reserve();
         });
-
-    assertThat(warnings(output)).isEmpty();
   }
 
   @Test
-  void enclosingLockOfInnerTransactionDoesNotCoverTheOuter(CapturedOutput output) {
-    callIn("stock orders", () -> stock.facade(stock::reserve));
-
-    assertThat(warnings(output)).singleElement().asString().contains("Stock.reserve()");
+  void enclosingLockOfInnerTransactionDoesNotCoverTheOuter() {
+    assertThatThrownBy(() -> callIn("stock orders", () -> stock.facade(stock::reserve)))
+        .hasMessageContaining("Stock.reserve()");
   }
 
   @Test
-  void qualifierOfClassSelectsTheManager(CapturedOutput output) {
+  void qualifierOfClassSelectsTheManager() {
     QualifiedStock qualified = application.getBean(QualifiedStock.class);
 
     callIn("orders stock", qualified::reserve);
-    assertThat(warnings(output)).isEmpty();
-
-    callIn("stock orders", qualified::reserve);
-    assertThat(warnings(output)).singleElement().asString().contains("QualifiedStock.reserve()");
+    assertThatThrownBy(() -> callIn("stock orders", qualified::reserve))
+        .hasMessageContaining("QualifiedStock.reserve()");
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"stock orders", "orders stock orders:new", "stock orders stock"})
-  void joiningOuterReactiveTransactionIsReportedOnce(String nesting, CapturedOutput output) {
-    reactivelyIn(nesting, stock.reserveReactively()).repeat(1).blockLast(LIMIT);
+  @ValueSource(
+      strings = {
+        "stock orders",
+        "orders stock orders:new",
+        "stock orders stock",
+        "stock orders orders:none"
+      })
+  void joiningOuterReactiveTransactionIsRefused(String nesting) {
+    assertThatThrownBy(() -> reactivelyIn(nesting, stock.reserveReactively()).block(LIMIT))
+        .isInstanceOf(IllegalStateException.class)
+        .hasMessageContainingAll("Stock.reserveReactively()", "[item]", "another manager");
+  }
 
-    assertThat(warnings(output))
-        .singleElement()
-        .asString()
-        .contains("Stock.reserveReactively()", "[item]", "another manager");
+  @Test
+  void resumedOuterReactiveTransactionStaysTheOuter() {
+    Mono<Void> work = reactivelyIn("stock:new", Mono.empty()).then(stock.reserveReactively());
+
+    assertThatThrownBy(() -> reactivelyIn("stock orders", work).block(LIMIT))
+        .hasMessageContaining("another manager");
   }
 
   /** The flows run at once, because a listener sees the transactions of them all. */
   @Test
-  void lockThatCoversItsReactiveTransactionIsNotReported(CapturedOutput output) {
+  void lockThatCoversItsReactiveTransactionIsAccepted() {
     Mono<Void> reserve = stock.reserveReactively();
     Mono<Void> pause = Mono.delay(Duration.ofMillis(5)).then();
 
@@ -280,8 +283,8 @@ class TwoManagersTest {
         .flatMap(UnaryOperator.identity())
         .thenMany(reactivelyIn("twin", reserve))
         .thenMany(reactivelyIn("stock:read orders", reserve))
-        .blockLast(LIMIT);
-
-    assertThat(warnings(output)).isEmpty();
+        .as(StepVerifier::create)
+        .expectComplete()
+        .verify(LIMIT);
   }
 }

@@ -2,7 +2,10 @@
 package io.monolock.spring.transaction
 
 import io.monolock.LockLostException
+import io.monolock.ReactiveLocker
 import io.monolock.coroutines.HeldLock
+import io.monolock.coroutines.lockOptions
+import io.monolock.coroutines.suspending
 import io.monolock.spring.Locked
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.awaitCancellation
@@ -17,8 +20,11 @@ import org.junit.jupiter.api.AfterAll
 import org.junit.jupiter.api.BeforeEach
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.api.TestInstance
+import org.springframework.jdbc.datasource.DriverManagerDataSource
+import org.springframework.jdbc.support.JdbcTransactionManager
 import org.springframework.transaction.annotation.Transactional
 import org.springframework.transaction.reactive.executeAndAwait
+import org.springframework.transaction.support.TransactionTemplate
 import java.time.Duration
 
 /** A suspend function's lock belongs to the R2DBC transaction of its caller. */
@@ -34,7 +40,9 @@ class SuspendCallerTransactionTest {
   }
 
   private val bank = R2dbcBank()
-  private val accounts = bank.startInstance(Accounts::class.java).getBean(Accounts::class.java)
+  private val application = bank.startInstance(Accounts::class.java)
+  private val accounts = application.getBean(Accounts::class.java)
+  private val locker = application.getBean(ReactiveLocker::class.java).suspending()
 
   private suspend fun deposit() {
     bank.deposit().awaitSingleOrNull()
@@ -67,6 +75,32 @@ class SuspendCallerTransactionTest {
     }
 
     assertThat(bank.balance()).isEqualTo(10)
+  }
+
+  @Test
+  fun directLockThatEndsFirstPreventsCommitUnlessItOptsOut() {
+    assertThatThrownBy {
+      runBlocking {
+        accounts.inTransaction {
+          locker.withLock(
+            "a",
+          ) { deposit() }
+        }
+      }
+    }.hasMessageContaining("cannot commit")
+    val apart = lockOptions(from = locker.reactive.defaults()) { holdUntilCommit = false }
+    runBlocking { accounts.inTransaction { locker.withLock("a", apart) { deposit() } } }
+
+    assertThat(bank.balance()).isOne()
+  }
+
+  @Test
+  fun runBlockingBelongsToTheTransactionOfItsThread() {
+    val template =
+      TransactionTemplate(JdbcTransactionManager(DriverManagerDataSource("jdbc:h2:mem:")))
+
+    assertThatThrownBy { template.execute { runBlocking { locker.withLock("a") { 1 } } } }
+      .hasMessageContaining("cannot commit")
   }
 
   @Test
