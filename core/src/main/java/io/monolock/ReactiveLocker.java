@@ -1133,8 +1133,8 @@ public interface ReactiveLocker {
    * diagnostics rather than in a request path. It requires the {@code SCAN} permission and omits
    * locks that are not in Monolock's format.
    *
-   * <p>Choose a prefix that only locks use. An application value that resembles a lock would be
-   * listed, with part of its content as metadata.
+   * <p>A Redis store without a key prefix lists no metadata, because an application value that
+   * resembles a lock is listed too.
    *
    * @param prefix literal text, not a pattern, and without the store's own key prefix
    * @return the locked keys, or a {@link LockStoreException} if the store fails or cannot list

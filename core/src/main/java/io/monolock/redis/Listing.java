@@ -11,10 +11,13 @@ import io.monolock.redis.command.Inspection;
 import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Topology;
+import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import reactor.core.publisher.Flux;
@@ -55,20 +58,34 @@ final class Listing {
     String pattern = GLOB_CHARACTER.matcher(start).replaceAll("\\\\$0") + "*";
     ScanArgs args =
         KeyScanArgs.Builder.type("string").match(pattern.getBytes(UTF_8)).limit(PAGE_SIZE);
-    return limited(topology.primaries().collectList())
-        .flatMapIterable(primaries -> primaries)
-        .concatMap(primary -> scan(primary, args))
-        .filter(name -> name.startsWith(start))
-        .map(name -> name.substring(keyPrefix.length()))
-        .filter(Listing::isValidKey)
-        // Only the first failure is signalled; Reactor would log the concurrent ones as dropped.
-        .flatMap(
-            key ->
-                limited(inspection.describe(key))
-                    .materialize()
-                    .filter(signal -> !signal.isOnComplete()),
-            CONCURRENT_KEYS)
-        .dematerialize();
+    Flux<LockInfo> locks =
+        limited(topology.primaries().collectList())
+            .flatMapIterable(primaries -> primaries)
+            .concatMap(primary -> scan(primary, args))
+            .filter(name -> name.startsWith(start))
+            .map(name -> name.substring(keyPrefix.length()))
+            .filter(Listing::isValidKey)
+            // Only the first failure is signalled; Reactor would log the concurrent ones as
+            // dropped.
+            .flatMap(
+                key ->
+                    limited(inspection.describe(key))
+                        .materialize()
+                        .filter(signal -> !signal.isOnComplete()),
+                CONCURRENT_KEYS)
+            .dematerialize();
+    return keyPrefix.isEmpty() ? locks.map(Listing::withoutMetadata) : locks;
+  }
+
+  /** Among application data, what looks like metadata can be the rest of a secret value. */
+  private static LockInfo withoutMetadata(LockInfo lock) {
+    List<Holder> holders =
+        lock.holders().stream()
+            .map(
+                holder ->
+                    new Holder(holder.key(), Optional.empty(), holder.remaining(), holder.isLock()))
+            .toList();
+    return new LockInfo(lock.key(), lock.mode(), lock.remaining(), holders, lock.queued());
   }
 
   private Flux<String> scan(ReconnectingConnection primary, ScanArgs args) {

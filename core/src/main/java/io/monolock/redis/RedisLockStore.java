@@ -600,8 +600,8 @@ public final class RedisLockStore implements LockStore {
    *
    * <p>Runs {@code SCAN} on every primary, so the cost depends on the total number of keys. Lists
    * only strings that start with a token or mark a shared lock. Locks of other libraries with a
-   * different format are omitted, and a key without a TTL is listed without metadata. A failover or
-   * slot migration during the scan can cause keys to be missed.
+   * different format are omitted, and metadata is listed only for a key with a TTL in a store with
+   * a key prefix. A failover or slot migration during the scan can cause keys to be missed.
    */
   @Override
   public Flux<LockInfo> list(String prefix) {

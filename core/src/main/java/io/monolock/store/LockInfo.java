@@ -12,7 +12,8 @@ import java.util.OptionalInt;
  * @param key the key as callers pass it to the locker, without the store's key prefix
  * @param mode whether the key is held exclusively or shared
  * @param remaining the remaining TTL of the key; empty if it has no TTL
- * @param holders the holders and their metadata, as {@link LockStore#holders} reports them
+ * @param holders the holders, as {@link LockStore#holders} reports them, but without metadata if
+ *     the store cannot tell its locks from application data
  * @param queued the number of entries in the store's wait queue for the key, usually one per
  *     waiting locker and key set; empty if unknown. Waiters for a non-fair exclusive lock are not
  *     always queued in the store, so zero does not mean that nobody is waiting.

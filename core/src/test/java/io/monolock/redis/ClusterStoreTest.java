@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisCluster;
 import org.junit.jupiter.api.AfterEach;
@@ -10,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the store contracts on a cluster. */
 @Tag("thorough")
-class ClusterStoreTest extends ClusterTestBase implements AllStoreContracts {
+class ClusterStoreTest extends ClusterTestBase implements RedisStoreContracts {
 
   private RedisLockStore store;
 

@@ -4,7 +4,6 @@ package io.monolock.redis;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
-import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.List;
@@ -48,7 +47,7 @@ abstract class ContainerTestBase {
   }
 
   @Nested
-  class Contract extends RedisStoreTestBase implements AllStoreContracts {
+  class Contract extends RedisStoreTestBase implements RedisStoreContracts {
 
     private RedisLockStore store;
 

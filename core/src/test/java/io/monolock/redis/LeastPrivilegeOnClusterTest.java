@@ -9,7 +9,6 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.Lock;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisCluster;
@@ -26,7 +25,7 @@ import reactor.core.publisher.Mono;
 
 /** The documented ACL user for clusters passes the store contracts and follows migrating keys. */
 @Tag("thorough")
-class LeastPrivilegeOnClusterTest extends ClusterTestBase implements AllStoreContracts {
+class LeastPrivilegeOnClusterTest extends ClusterTestBase implements RedisStoreContracts {
 
   private static final String KEY = "lock:a";
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -12,7 +11,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** Runs the store contracts as the documented ACL user that may use all features. */
 @ExtendWith(RedisExtension.class)
 @Tag("thorough")
-class LeastPrivilegeStoreTest extends RedisStoreTestBase implements AllStoreContracts {
+class LeastPrivilegeStoreTest extends RedisStoreTestBase implements RedisStoreContracts {
 
   private RedisLockStore store;
 

@@ -4,11 +4,14 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
+import io.monolock.store.Mode;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import reactor.test.StepVerifier;
@@ -41,6 +44,31 @@ class ListingTest extends RedisStoreTestBase {
 
     assertThat(locks).extracting(LockInfo::key).containsExactlyInAnyOrder("lock:a", "stuck");
     assertThat(locks.toString()).doesNotContain("secret");
+  }
+
+  @Test
+  void valueThatResemblesLockIsListedWithoutItsContent() {
+    server.command("SET", "user:7:session", ALICE + ".secret", "PX", "60000");
+
+    LockInfo listed = result(store.list("user:").single());
+
+    assertThat(listed.holders()).extracting(Holder::metadata).containsExactly(Optional.empty());
+  }
+
+  @Test
+  void metadataIsListedUnderKeyPrefix() {
+    RedisLockStore prefixed =
+        closedAfterTest(
+            RedisLockStore.builder(client, RedisURI.create(server.uri()))
+                .keyPrefix("app:")
+                .build());
+    Duration ttl = Duration.ofMinutes(1);
+    result(prefixed.acquire(A, ALICE, "writer", ttl, false));
+    result(prefixed.in(new Mode(2, false)).acquire(B, ALICE, "reader", ttl, false));
+
+    assertThat(result(prefixed.list("").flatMapIterable(LockInfo::holders).collectList()))
+        .extracting(holder -> holder.metadata().orElseThrow())
+        .containsExactlyInAnyOrder("writer", "reader");
   }
 
   private void writeLocks(int count) {

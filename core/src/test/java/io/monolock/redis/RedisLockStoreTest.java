@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -10,7 +9,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Runs the store contracts on a standalone Redis server. */
 @ExtendWith(RedisExtension.class)
-class RedisLockStoreTest extends RedisStoreTestBase implements AllStoreContracts {
+class RedisLockStoreTest extends RedisStoreTestBase implements RedisStoreContracts {
 
   private RedisLockStore store;
 

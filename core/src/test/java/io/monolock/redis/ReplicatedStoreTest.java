@@ -2,7 +2,6 @@
 package io.monolock.redis;
 
 import io.lettuce.core.RedisURI;
-import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
 import io.monolock.test.ReplicaPair;
 import java.time.Duration;
@@ -14,7 +13,7 @@ import org.junit.jupiter.api.Tag;
 
 /** Runs the store contracts with grants that wait for a replica. */
 @Tag("thorough")
-class ReplicatedStoreTest extends RedisStoreTestBase implements AllStoreContracts {
+class ReplicatedStoreTest extends RedisStoreTestBase implements RedisStoreContracts {
 
   private static ReplicaPair pair;
 

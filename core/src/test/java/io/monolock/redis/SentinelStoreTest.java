@@ -2,7 +2,6 @@
 package io.monolock.redis;
 
 import io.lettuce.core.RedisURI;
-import io.monolock.store.AllStoreContracts;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisSentinels;
@@ -13,7 +12,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** Runs the store contracts on a primary discovered through Sentinel. */
 @ExtendWith(RedisExtension.class)
 @Tag("thorough")
-class SentinelStoreTest extends RedisStoreTestBase implements AllStoreContracts {
+class SentinelStoreTest extends RedisStoreTestBase implements RedisStoreContracts {
 
   private RedisLockStore store;
 

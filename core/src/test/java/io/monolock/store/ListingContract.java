@@ -21,6 +21,11 @@ public interface ListingContract {
   /** Returns the store under test, which is empty at the start of each test. */
   LockStore store();
 
+  /** Returns false for a store that lists no metadata because it has application data too. */
+  default boolean listsMetadata() {
+    return true;
+  }
+
   private List<LockInfo> list(String prefix) {
     return store().list(prefix).collectList().block(LONG);
   }
@@ -50,11 +55,12 @@ public interface ListingContract {
                             lock.key(),
                             lock.mode(),
                             lock.holders().stream()
-                                .map(holder -> holder.metadata().orElseThrow())
+                                .map(holder -> holder.metadata().orElse("?"))
                                 .toList(),
                             lock.queued().orElseThrow())))
         .containsExactlyInAnyOrder(
-            "lock:order EXCLUSIVE [writer] 0", "lock:pool SHARED [first, second] 1");
+            "lock:order EXCLUSIVE " + (listsMetadata() ? "[writer]" : "[?]") + " 0",
+            "lock:pool SHARED " + (listsMetadata() ? "[first, second]" : "[?, ?]") + " 1");
     assertThat(locks).allSatisfy(lock -> assertThat(lock.remaining().orElseThrow()).isPositive());
     assertThat(locks.toString()).doesNotContain(ALICE, ALICE_TOO, BOB);
   }

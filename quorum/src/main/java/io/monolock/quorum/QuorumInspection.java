@@ -107,8 +107,18 @@ final class QuorumInspection {
     return inspect(scanned.key())
         .map(
             holder ->
-                copy(scanned, holder.remaining(), isShared ? scanned.holders() : List.of(holder)))
+                copy(
+                    scanned,
+                    holder.remaining(),
+                    isShared ? scanned.holders() : List.of(asListed(holder, scanned))))
         .onErrorReturn(StoreFailure.class, copy(scanned, scanned.remaining(), scanned.holders()));
+  }
+
+  /** A member withholds metadata that may be application data, so the quorum must not add it. */
+  private static Holder asListed(Holder holder, LockInfo scanned) {
+    return scanned.holders().stream().anyMatch(listed -> listed.metadata().isPresent())
+        ? holder
+        : new Holder(holder.key(), Optional.empty(), holder.remaining(), holder.isLock());
   }
 
   /** Omits the queue length, because waiters of a quorum are not queued on its members. */

@@ -12,6 +12,7 @@ import io.monolock.store.LockStoreContract;
 import io.monolock.store.SharingContract;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -66,6 +67,17 @@ class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
     Holder holder = store.inspect("data").block(Duration.ofSeconds(30));
     assertThat(holder.remaining()).isPresent();
     assertThat(holder.isLock()).isFalse();
+  }
+
+  @Test
+  void valueThatResemblesLockIsListedWithoutItsContent() {
+    for (RedisServer server : redis.servers) {
+      server.command("SET", "user:7:session", VirtualQuorum.ALICE + ".secret", "PX", "60000");
+    }
+
+    LockInfo listed = store.list("user:").single().block(Duration.ofSeconds(30));
+
+    assertThat(listed.holders()).extracting(Holder::metadata).containsExactly(Optional.empty());
   }
 
   @Test

@@ -28,10 +28,12 @@ final class StoredLocks {
   private static final String NOT_A_LOCK =
       "The key is blocked by application data, or by another client's lock without a TTL."
           + " Find out who wrote it. Use monolock.key-prefix to keep locks apart from data.";
-  private static final String OTHER_VALUE =
-      "The key is blocked until it expires by another client's lock or by application data.";
   private static final String NOT_LISTED =
-      OTHER_VALUE + " If it is a busy lock that was released during this query, ask again.";
+      "The key is blocked until it expires by another client's lock or by application data."
+          + " If it is a busy lock that was released during this query, ask again.";
+  private static final String NO_METADATA =
+      "No holder is named. Without a key prefix such as monolock.key-prefix, a lock cannot be told"
+          + " from application data. With one, this is another client's lock or application data.";
   private static final String NO_TTL =
       "The value looks like a lock but has no TTL, so it blocks the key until it is deleted."
           + " It is another client's lock or application data.";
@@ -128,9 +130,8 @@ final class StoredLocks {
       if (lock.remaining().isEmpty()) {
         return NO_TTL;
       }
-      boolean hasOtherFormat =
-          lock.holders().stream().anyMatch(holder -> holder.metadata().isEmpty());
-      return hasOtherFormat && lock.mode() == LockInfo.HoldMode.EXCLUSIVE ? OTHER_VALUE : null;
+      boolean isUnnamed = lock.holders().stream().anyMatch(holder -> holder.metadata().isEmpty());
+      return isUnnamed && lock.mode() == LockInfo.HoldMode.EXCLUSIVE ? NO_METADATA : null;
     }
 
     static StoredLock unlisted(Holder holder, String mode, String detail) {

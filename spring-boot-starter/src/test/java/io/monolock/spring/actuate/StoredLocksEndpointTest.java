@@ -88,15 +88,15 @@ class StoredLocksEndpointTest {
   }
 
   @Test
-  void listingShowsHoldersButNoTokensOrAuxiliaryKeys() {
+  void listingWithoutKeyPrefixShowsNoMetadataTokensOrAuxiliaryKeys() {
     Lock writer = otherInstance.acquire("order:1", OPTIONS.fenced(true)).block();
     Lock reader = otherInstance.acquire("order:2", OPTIONS.shared(true)).block();
     otherInstance.acquire("invoice:1", OPTIONS).block();
 
     assertThat(get(200, "locks?prefix=order:"))
-        .containsSubsequence(
-            "order:1", "exclusive", "orders@node-7", "order:2", "shared", "orders@node-7")
-        .doesNotContain(writer.token(), reader.token(), "invoice", ":fence", ":about");
+        .containsSubsequence("order:1", "exclusive", "monolock.key-prefix", "order:2", "shared")
+        .doesNotContain(
+            "orders@node-7", writer.token(), reader.token(), "invoice", ":fence", ":about");
     assertThat(get(200, "locks?prefix=order:&limit=2")).contains("\"truncated\":false");
     assertThat(get(200, "locks?prefix=order:&limit=1"))
         .containsOnlyOnce("order:")
@@ -111,8 +111,8 @@ class StoredLocksEndpointTest {
     otherInstance.acquire(key + "/child", OPTIONS).block();
 
     assertThat(get(200, "locks?key={key}", key))
-        .contains(key, "exclusive", "orders@node-7")
-        .doesNotContain("child", lock.token());
+        .contains(key, "exclusive")
+        .doesNotContain("orders@node-7", "child", lock.token());
     assertThat(call(HttpMethod.DELETE, 200, "locks?key={key}", key)).contains("\"released\":true");
     assertThat(call(HttpMethod.DELETE, 200, "locks?key={key}", key)).contains("\"released\":false");
     assertThat(get(404, "locks?key={key}", key)).contains("not locked", "key prefix");
@@ -139,8 +139,11 @@ class StoredLocksEndpointTest {
   void applicationDataIsNotShown(RedisServer redis) {
     redis.command("SET", "session", "{user: alice, role: admin, card: secret}", "EX", "3600");
     redis.command("SET", "setting", "secret");
+    redis.command(
+        "SET", "secure-login", "eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.secret", "EX", "3600");
 
     assertThat(get(200, "locks?key=session")).doesNotContain("secret");
+    assertThat(get(200, "locks?key=secure-login")).doesNotContain("secret");
     assertThat(get(200, "locks?prefix=se")).doesNotContain("secret");
     assertThat(call(HttpMethod.DELETE, 409, "locks?key=setting")).doesNotContain("secret");
     assertThat(redis.commandAsString("GET", "setting")).isEqualTo("secret");
