@@ -174,7 +174,7 @@ final class ApplicationRedis implements SettingsSource {
     }
     if (factory instanceof JedisConnectionFactory jedis) {
       boot.checkAddress(jedis.getHostName(), jedis.getPort());
-      return new JedisSettings(jedis, boot.sslBundle(), jedisWarnings);
+      return new JedisSettings(jedis, boot, jedisWarnings);
     }
     return null;
   }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
+import io.lettuce.core.SslVerifyMode;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.redis.support.RedisUrl;
 import java.lang.reflect.Method;
@@ -102,6 +103,13 @@ final class BootSettings {
     return owner == null ? null : (SslBundle) owner.find("SslBundle");
   }
 
+  /** The details do not have this setting. Without the host name, the certificate still counts. */
+  SslVerifyMode verifyMode() {
+    return properties.bind(PREFIX + "ssl.verify-hostname", Boolean.class).orElseGet(() -> true)
+        ? SslVerifyMode.FULL
+        : SslVerifyMode.CA;
+  }
+
   /** Translates the details to Lettuce, with TLS if either they or the caller require it. */
   RedisAccess access(boolean requireTls) {
     Getters details = details();
@@ -124,6 +132,8 @@ final class BootSettings {
     List<RedisURI> uris = addresses(topology);
     for (RedisURI uri : uris) {
       uri.setSsl(requireTls || bundle != null || url.startsWith("rediss:"));
+      uri.setVerifyPeer(verifyMode());
+      uri.getSentinels().forEach(sentinel -> sentinel.setVerifyPeer(verifyMode()));
       uri.setDatabase(topology.find("Database") instanceof Integer database ? database : 0);
       Login.of(login).applyTo(uri);
     }

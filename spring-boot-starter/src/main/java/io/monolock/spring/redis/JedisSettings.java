@@ -6,6 +6,7 @@ import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.SslOptions;
+import io.lettuce.core.SslVerifyMode;
 import io.lettuce.core.resource.SocketAddressResolver;
 import java.lang.reflect.Method;
 import java.net.SocketAddress;
@@ -44,14 +45,16 @@ final class JedisSettings implements FactorySettings {
   private final JedisClientConfig config;
   private final Jedis6Settings jedis6;
   private final @Nullable SslBundle bundle;
+  private final SslVerifyMode verifyMode;
   private final boolean sharesAuthXManager;
 
-  /** Takes the SSL bundle separately because Jedis keeps only an opaque socket factory. */
-  JedisSettings(JedisConnectionFactory factory, @Nullable SslBundle bundle, Warnings warnings) {
+  /** Takes the SSL bundle from Spring Boot because Jedis keeps only an opaque socket factory. */
+  JedisSettings(JedisConnectionFactory factory, BootSettings boot, Warnings warnings) {
     this.warnings = warnings;
     this.factory = factory;
     this.client = factory.getClientConfiguration();
-    this.bundle = bundle;
+    this.bundle = boot.sslBundle();
+    this.verifyMode = boot.verifyMode();
     this.config = serverConfig();
     this.jedis6 = Jedis6Settings.of(config);
     // A manager that the customizer creates on each call is never started, so it has no token.
@@ -211,6 +214,7 @@ final class JedisSettings implements FactorySettings {
   private RedisURI apply(JedisClientConfig settings, RedisURI uri) {
     uri.setDatabase(settings.getDatabase());
     uri.setSsl(settings.isSsl() || Jedis6Settings.of(settings).hasSslOptions());
+    uri.setVerifyPeer(asksForHostCheck() ? SslVerifyMode.FULL : verifyMode);
     if (settings.getClientName() != null) {
       uri.setClientName(settings.getClientName());
     }
@@ -222,6 +226,14 @@ final class JedisSettings implements FactorySettings {
       Login.constant(credentials(settings)).applyTo(uri);
     }
     return uri;
+  }
+
+  /** A customizer or the application's own factory can override Spring Boot's property. */
+  private boolean asksForHostCheck() {
+    SSLParameters parameters = jedis6.sslParameters();
+    return config.getHostnameVerifier() != null
+        || (parameters != null
+            && StringUtils.hasLength(parameters.getEndpointIdentificationAlgorithm()));
   }
 
   private RedisCredentials credentials(JedisClientConfig settings) {

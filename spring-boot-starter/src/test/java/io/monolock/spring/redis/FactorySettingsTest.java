@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import javax.net.ssl.SSLSocketFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
@@ -20,6 +21,7 @@ import org.springframework.data.redis.connection.jedis.JedisClientConfiguration;
 import org.springframework.data.redis.connection.jedis.JedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.mock.env.MockEnvironment;
 import redis.clients.jedis.DefaultRedisCredentials;
 
 /** Reads connection factories that are never started, so nothing connects. */
@@ -37,7 +39,8 @@ class FactorySettingsTest {
             sentinels(), JedisClientConfiguration.builder().customize(customizer).build());
     factory.setEarlyStartup(false);
     factory.afterPropertiesSet();
-    return new JedisSettings(factory, null, new Warnings(JedisSettings.class)).access();
+    var boot = new BootSettings(new DefaultListableBeanFactory(), new MockEnvironment());
+    return new JedisSettings(factory, boot, new Warnings(JedisSettings.class)).access();
   }
 
   @Test
