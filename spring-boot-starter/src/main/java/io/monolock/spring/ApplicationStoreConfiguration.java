@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring;
 
+import io.monolock.spring.checks.refusal.Refusal;
+import io.monolock.spring.checks.refusal.StartupRefusedException;
 import io.monolock.store.LockStore;
+import java.util.Optional;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -25,10 +29,14 @@ class ApplicationStoreConfiguration {
   ApplicationStoreConfiguration(Environment environment) {
     if (MonolockProperties.Store.of(environment) == MonolockProperties.Store.REDIS) {
       Binder binder = Binder.get(environment);
-      rejectUnlessDefault(binder, "monolock.key-prefix", "");
-      rejectUnlessDefault(binder, "monolock.hash-tag-auxiliary-keys", false);
-      rejectUnlessDefault(binder, "monolock.park-attempts", true);
-      rejectUnlessDefault(binder, "monolock.allow-eviction", false);
+      StartupRefusedException.throwIfAny(
+          Stream.of(
+                  refuseUnlessDefault(binder, "monolock.key-prefix", ""),
+                  refuseUnlessDefault(binder, "monolock.hash-tag-auxiliary-keys", false),
+                  refuseUnlessDefault(binder, "monolock.park-attempts", true),
+                  refuseUnlessDefault(binder, "monolock.allow-eviction", false))
+              .flatMap(Optional::stream)
+              .toList());
       // The application may read this name itself to build its store.
       if (binder.bind("monolock.replicas.count", String.class).isBound()) {
         LOG.warn(
@@ -37,16 +45,19 @@ class ApplicationStoreConfiguration {
     }
   }
 
-  private static void rejectUnlessDefault(Binder binder, String property, Object defaultValue) {
-    if (!binder
+  private static Optional<Refusal> refuseUnlessDefault(
+      Binder binder, String property, Object defaultValue) {
+    if (binder
         .bind(property, defaultValue.getClass())
         .map(defaultValue::equals)
         .orElseGet(() -> true)) {
-      throw new IllegalStateException(
-          property
-              + " has no effect on the application's own LockStore bean. If that bean replaces Redis"
-              + " in a test, keep the property and set monolock.store=memory in the test. Otherwise"
-              + " set the value on that store's builder, and remove the property.");
+      return Optional.empty();
     }
+    return Optional.of(
+        new Refusal(
+            property + " has no effect on the application's own LockStore bean.",
+            "If that bean replaces Redis in a test, keep the property and set monolock.store=memory"
+                + " in the test. Otherwise set the value on that store's builder, and remove the"
+                + " property."));
   }
 }

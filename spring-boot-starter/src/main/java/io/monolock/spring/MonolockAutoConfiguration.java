@@ -5,8 +5,9 @@ import static org.springframework.context.ConfigurableApplicationContext.ENVIRON
 
 import io.monolock.LockObserver;
 import io.monolock.ReactiveLocker;
+import io.monolock.spring.properties.DeprecatedProperties;
+import io.monolock.spring.properties.PropertyCheck;
 import io.monolock.spring.properties.PropertyUnits;
-import io.monolock.spring.properties.PropertyWarnings;
 import io.monolock.spring.redis.RedisStoreConfiguration;
 import io.monolock.spring.shutdown.DestructionOrder;
 import io.monolock.spring.shutdown.LockerDrain;
@@ -66,10 +67,11 @@ import org.springframework.core.env.Environment;
  * The exception is a factory or {@code ClientResources} bean that is scoped or swappable.
  *
  * <p>With Jedis, locks still use Lettuce: they take certificates from Spring Boot's Redis SSL
- * bundle and always verify the host name. A Jedis credentials provider or {@code HostAndPortMapper}
- * is called on an event loop and should return quickly. Locks cannot use Jedis's {@code
- * SslOptions}, {@code SSLSocketFactory} or {@code HostnameVerifier}, or an {@code AuthXManager}
- * that is created on each call. A startup warning says what they use instead.
+ * bundle, and verify the host name unless {@code spring.data.redis.ssl.verify-hostname} is false. A
+ * Jedis credentials provider or {@code HostAndPortMapper} is called on an event loop and should
+ * return quickly. Locks cannot use Jedis's {@code SslOptions}, {@code SSLSocketFactory} or {@code
+ * HostnameVerifier}, or an {@code AuthXManager} that is created on each call. A startup warning
+ * says what they use instead.
  *
  * <p>If the starter cannot be certain of a factory's settings, it assumes a server and names it in
  * a warning:
@@ -123,11 +125,11 @@ import org.springframework.core.env.Environment;
  * <h2>Properties</h2>
  *
  * <p>Whitespace around a value is ignored, except in {@code key-prefix}, {@code metadata} and
- * passwords. The starter warns about text that YAML has read as another type, an unresolved
- * placeholder, an unknown name under {@code monolock}, and a {@code monolock} block that is nested
- * under another key. It does not notice a misspelled {@code monolock}. With {@code
- * monolock.store=memory}, the Redis settings are not validated, so they can refer to variables that
- * exist only in production.
+ * passwords. An unknown name under {@code monolock} fails at startup, as does a {@code monolock}
+ * block that is nested under one of Spring Boot's keys. Unknown environment variables are ignored,
+ * and so are system properties that do not resemble a property. The starter does not notice a
+ * misspelled {@code monolock}. With {@code monolock.store=memory}, the Redis settings are not
+ * validated, so they can refer to variables that exist only in production.
  */
 @AutoConfiguration(
     afterName = {
@@ -135,7 +137,7 @@ import org.springframework.core.env.Environment;
       "org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration"
     })
 @EnableConfigurationProperties(MonolockProperties.class)
-@ImportRuntimeHints(SharedStore.Hints.class)
+@ImportRuntimeHints({SharedStore.Hints.class, DeclaredProperties.class})
 @Import({
   MemoryStoreConfiguration.class,
   ApplicationStoreConfiguration.class,
@@ -154,12 +156,12 @@ public final class MonolockAutoConfiguration {
 
   /** Runs before other beans are created, because a misspelled name may be why they fail. */
   @Bean
-  static BeanFactoryPostProcessor monolockPropertyWarnings() {
-    return beans ->
-        PropertyWarnings.log(
-            beans.getBean(ENVIRONMENT_BEAN_NAME, Environment.class),
-            environment ->
-                MonolockProperties.Store.of(environment) == MonolockProperties.Store.REDIS);
+  static BeanFactoryPostProcessor monolockPropertyCheck() {
+    return beans -> {
+      Environment environment = beans.getBean(ENVIRONMENT_BEAN_NAME, Environment.class);
+      new PropertyCheck(DeclaredProperties.names(), environment).run();
+      DeprecatedProperties.log(environment);
+    };
   }
 
   /** A prototype, because each builder creates one locker. */

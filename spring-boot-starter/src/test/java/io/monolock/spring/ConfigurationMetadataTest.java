@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.spring.properties.PropertyNames;
+import io.monolock.spring.properties.DeprecatedProperties;
 import java.io.IOException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -160,10 +160,10 @@ class ConfigurationMetadataTest {
 
   @Test
   void propertyNamesMatchMetadata() throws IOException {
-    assertThat(PropertyNames.all()).containsExactlyInAnyOrderElementsOf(names());
+    assertThat(DeclaredProperties.names().all()).containsExactlyInAnyOrderElementsOf(names());
     assertThat(properties())
         .filteredOn(property -> property.containsKey("deprecation"))
         .extracting(property -> property.get("name"))
-        .containsExactlyInAnyOrderElementsOf(PropertyNames.DEPRECATED.keySet());
+        .containsExactlyInAnyOrderElementsOf(DeprecatedProperties.EFFECTS.keySet());
   }
 }

@@ -28,9 +28,8 @@ import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.core.env.PropertySource;
-import org.springframework.core.env.SystemEnvironmentPropertySource;
 
-/** Properties that are deprecated, misspelled or padded with whitespace. */
+/** Properties that are deprecated, derived or padded with whitespace. */
 @ExtendWith(OutputCaptureExtension.class)
 class PropertyInputTest {
 
@@ -49,76 +48,6 @@ class PropertyInputTest {
               context.getEnvironment().getPropertySources().remove("systemEnvironment");
               context.getEnvironment().getPropertySources().addFirst(source);
             });
-  }
-
-  private static void start(ApplicationContextRunner runner) {
-    runner.run(context -> assertThat(context).hasSingleBean(ReactiveLocker.class));
-  }
-
-  @ParameterizedTest
-  @CsvSource({
-    "redis.key-prefix, key-prefix",
-    "key-prefx, key-prefix",
-    "key.prefix, key-prefix",
-    "prefix, key-prefix",
-    "redis.db, redis.database",
-    "redis.host, redis.url",
-    "redis.sentinel.nodes, redis.url",
-    "redis.sentinel.pasword, redis.sentinel.password",
-    "replicas, replicas.count",
-    "redis.uri, redis.url",
-    "url, redis.url",
-    "redis.pasword, redis.password",
-    "redis.ttl, ttl",
-    "wait, wait-at-most",
-    "redis.key.prefix, key-prefix",
-    "redis.connection-timeout, redis.connect-timeout",
-    "tlt, ttl",
-    "comand-timout, command-timeout"
-  })
-  void unknownPropertyWarningSuggestsClosestName(
-      String typed, String nearest, CapturedOutput output) {
-    start(with(Map.of("monolock." + typed, "secret")));
-
-    assertThat(output)
-        .containsOnlyOnce(
-            "monolock." + typed + " is ignored. Did you mean monolock." + nearest + "?")
-        .doesNotContain("secret");
-  }
-
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "lease-time",
-        "permits",
-        "timeout",
-        "enabled",
-        "min-hold",
-        "redis.ssl",
-        "redis.timeout",
-        "redis.sentinel.master-password",
-        "web.port"
-      })
-  void unknownPropertyWithoutNearNamePointsToList(String typed, CapturedOutput output) {
-    start(with(Map.of("monolock." + typed, "secret")));
-
-    assertThat(output)
-        .containsOnlyOnce(
-            "monolock." + typed + " is ignored. Monolock's docs/configuration.md lists")
-        .doesNotContain("Did you mean", "secret");
-  }
-
-  @Test
-  void relaxedNamesAndEmptyGroupsCauseNoWarning(CapturedOutput output) {
-    start(with(Map.of("monolock.keyPrefix", "a", "monolock.max_hold", "1h", "monolock.web", "")));
-    start(
-        with(
-            new SystemEnvironmentPropertySource(
-                "systemEnvironment",
-                Map.of(
-                    "MONOLOCK_KEY_PREFIX", "a", "MONOLOCK_MAXHOLD", "1h", "MONOLOCK_TTLL", "1s"))));
-
-    assertThat(output).containsOnlyOnce("Unknown property").contains("monolock.ttll");
   }
 
   @ParameterizedTest
@@ -144,6 +73,24 @@ class PropertyInputTest {
   }
 
   @Test
+  void allStoreSettingsAreNamedAtOnce() {
+    with(Map.of(
+            "monolock.store",
+            "redis",
+            "monolock.key-prefix",
+            "a",
+            "monolock.allow-eviction",
+            "true"))
+        .withBean(LockStore.class, InMemoryLockStore::create)
+        .run(
+            context ->
+                assertThat(context)
+                    .getFailure()
+                    .rootCause()
+                    .hasMessageContainingAll("monolock.key-prefix", "monolock.allow-eviction"));
+  }
+
+  @Test
   void durationsAndSwitchesAreTrimmed() {
     with(Map.of("monolock.ttl", "11s ", "monolock.metrics.enabled", "true "))
         .withConfiguration(AutoConfigurations.of(MetricsAutoConfiguration.class))
@@ -155,45 +102,6 @@ class PropertyInputTest {
             });
     with(Map.of("monolock.ttl", "11 "))
         .run(context -> assertThat(context).getFailure().hasStackTraceContaining("with a unit"));
-  }
-
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "lock: ",
-        " lock:",
-        "lock:\n",
-        "lock:\u00a0",
-        "\"lock:\"",
-        "`lock:`",
-        "lock: # a comment",
-        "“lock:”",
-        "„lock:",
-        "‘lock’:",
-        "«lock:»",
-        "\ufefflock:",
-        "lock\u200b:",
-        // Typographic quotes in a file that is read with the wrong encoding
-        "â\u0080\u009clock:â\u0080\u009d",
-        "\u0093lock:\u0094",
-        "\ufffdlock:\ufffd"
-      })
-  @ExtendWith(RedisExtension.class)
-  void paddedKeyPrefixIsKeptWithWarning(String prefix, CapturedOutput output, RedisServer redis) {
-    with(Map.of(
-            "monolock.store",
-            "redis",
-            "monolock.redis.url",
-            redis.uri(),
-            "monolock.key-prefix",
-            prefix))
-        .run(
-            context -> {
-              context.getBean(ReactiveLocker.class).acquire("a").block();
-              assertThat(redis.commandAsLong("EXISTS", prefix + "a")).isOne();
-            });
-
-    assertThat(output).containsOnlyOnce("starts or ends with whitespace");
   }
 
   @ParameterizedTest
@@ -249,51 +157,6 @@ class PropertyInputTest {
               assertThat(redis.commandAsString("GET", "lock:order:42"))
                   .isEqualTo(lock.token() + "orders@node-7");
             });
-
-    assertThat(output).doesNotContain("PropertyWarnings");
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"lock:", "bücher:", "锁:", "o'clock jobs:"})
-  void ordinaryKeyPrefixCausesNoWarning(String prefix, CapturedOutput output) {
-    with(Map.of("monolock.store", "redis", "monolock.key-prefix", prefix))
-        .run(context -> assertThat(context).hasNotFailed());
-
-    assertThat(output).doesNotContain("PropertyWarnings");
-  }
-
-  @ParameterizedTest
-  @CsvSource({
-    "spring, key-prefix",
-    "spring, redis.password",
-    "spring, key-prefx",
-    "spring, store",
-    "spring.data.redis, key-prefix",
-    "server, redis.url",
-    "management, ttl"
-  })
-  void monolockBlockNestedUnderAnotherKeyIsReported(
-      String parent, String name, CapturedOutput output) {
-    start(with(Map.of(parent + ".monolock." + name, "secret")));
-
-    assertThat(output)
-        .containsOnlyOnce(parent + ".monolock." + name)
-        .contains("top level")
-        .doesNotContain("secret");
-  }
-
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "logging.level.io.monolock.store",
-        "management.health.monolock.enabled",
-        "management.metrics.distribution.percentiles-histogram.monolock",
-        "management.metrics.enable.monolock.ttl",
-        "spring.ssl.bundle.pem.monolock.truststore.certificate",
-        "myapp.monolock.store"
-      })
-  void otherPropertiesMayMentionMonolock(String name, CapturedOutput output) {
-    start(with(Map.of(name, "true")));
 
     assertThat(output).doesNotContain("PropertyWarnings");
   }

@@ -3,6 +3,7 @@ package io.monolock.spring.actuate;
 
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.spring.properties.EndpointProperties;
 import org.springframework.aot.hint.annotation.RegisterReflectionForBinding;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.actuate.autoconfigure.endpoint.condition.ConditionalOnAvailableEndpoint;

@@ -3,6 +3,7 @@ package io.monolock.spring.actuate;
 
 import io.monolock.LockException;
 import io.monolock.LockStoreException;
+import io.monolock.spring.properties.EndpointProperties;
 import java.util.function.Supplier;
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;
 import org.springframework.boot.actuate.endpoint.annotation.DeleteOperation;
@@ -26,7 +27,7 @@ import reactor.core.publisher.Mono;
  *   <li>A listing has {@code locks} and {@code truncated}.
  *   <li>A lock has {@code key}, {@code mode}, {@code remainingMillis}, {@code holderCount}, {@code
  *       queued} and up to 100 {@code holders}, each with {@code remainingMillis} and up to 256
- *       characters of {@code metadata}.
+ *       characters of {@code metadata}. A Redis store without a key prefix lists no metadata.
  *   <li>{@code mode} is {@code exclusive} or {@code shared}; a semaphore is {@code shared}.
  *   <li>If other data blocks a key, {@code detail} describes it without its value. The mode is then
  *       {@code foreign}, or usually {@code unknown} if the data may be a lock.

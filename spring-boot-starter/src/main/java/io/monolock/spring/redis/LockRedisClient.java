@@ -10,6 +10,7 @@ import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.spring.properties.BooleanProperties;
+import io.monolock.spring.properties.KeyPrefixCheck;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.util.List;
@@ -42,6 +43,7 @@ final class LockRedisClient {
   LockRedisClient(
       SettingsSource source, ReplicaProperties replicas, ConfigurableApplicationContext context) {
     Environment environment = context.getEnvironment();
+    KeyPrefixCheck.run(environment);
     this.access = source.read().access();
     this.renewal = new SettingsRenewal(source, access, this::setOptions, context);
     List<RedisURI> uris = renewal.uris();

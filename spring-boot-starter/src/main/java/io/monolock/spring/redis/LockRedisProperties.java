@@ -112,7 +112,11 @@ record LockRedisProperties(
   }
 
   static LockRedisProperties bind(Environment environment) {
-    return Binder.get(environment).bindOrCreate("monolock.redis", LockRedisProperties.class);
+    return Binder.get(environment)
+        .bindOrCreate(
+            "monolock.redis",
+            Bindable.of(LockRedisProperties.class),
+            new RedisVersionProperty().apply(BindHandler.DEFAULT));
   }
 
   static boolean hasUrl(Environment environment) {
@@ -152,6 +156,19 @@ record LockRedisProperties(
                 ? null
                 : value;
           }
+
+          @Override
+          public @Nullable Object onFailure(
+              ConfigurationPropertyName name,
+              Bindable<?> type,
+              BindContext context,
+              Exception error)
+              throws Exception {
+            if (RedisVersionProperty.isCauseOf(error, name, context)) {
+              return null;
+            }
+            throw error;
+          }
         };
     BindResult<LockRedisProperties> settings =
         Binder.get(environment)
@@ -180,16 +197,24 @@ record LockRedisProperties(
   }
 
   private RedisURI parseUrl() {
+    // After the first pass, only a parameter that asks for TLS can still be an error.
+    RedisURI withTls = parseUrl(true, "");
+    if (ssl.forcesTls()) {
+      return withTls;
+    }
+    return parseUrl(
+        false,
+        Boolean.FALSE.equals(ssl.enabled)
+            ? ". For TLS, also remove monolock.redis.ssl.enabled=false, which overrides the URL."
+            : "");
+  }
+
+  private RedisURI parseUrl(boolean forcesTls, String advice) {
     try {
       return new RedisUrl("monolock.redis.url", "set monolock.redis.password")
-          .parse(String.valueOf(url), ssl.forcesTls());
+          .parse(String.valueOf(url), forcesTls);
     } catch (IllegalArgumentException e) {
-      throw new IllegalStateException(
-          e.getMessage()
-              + (Boolean.FALSE.equals(ssl.enabled)
-                  ? ". For TLS, also remove monolock.redis.ssl.enabled=false, which overrides"
-                      + " the URL."
-                  : ""));
+      throw new IllegalStateException(e.getMessage() + advice);
     }
   }
 

@@ -4,6 +4,7 @@ package io.monolock.spring.redis;
 import static org.springframework.context.ConfigurableApplicationContext.ENVIRONMENT_BEAN_NAME;
 
 import io.monolock.store.LockStore;
+import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -12,6 +13,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportRuntimeHints;
+import org.springframework.context.annotation.Role;
 import org.springframework.core.env.Environment;
 
 /**
@@ -28,6 +30,12 @@ public final class RedisStoreConfiguration {
   /** Created by Spring. */
   RedisStoreConfiguration(Environment environment) {
     LockRedisProperties.checkUrl(environment);
+  }
+
+  @Bean
+  @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+  static RedisVersionProperty monolockRedisVersionProperty() {
+    return new RedisVersionProperty();
   }
 
   /** Runs before the properties are bound. */

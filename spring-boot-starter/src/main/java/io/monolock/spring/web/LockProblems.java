@@ -6,11 +6,13 @@ import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
+import io.monolock.spring.properties.WebProperties;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.source.InvalidConfigurationPropertyValueException;
 import org.springframework.http.HttpStatus;
 import org.springframework.http.HttpStatusCode;
 import org.springframework.http.ProblemDetail;
@@ -25,6 +27,15 @@ import org.springframework.http.ProblemDetail;
 record LockProblems(HttpStatusCode notAcquired, boolean showKeys) {
 
   private static final Logger LOG = LoggerFactory.getLogger(LockProblems.class);
+
+  static LockProblems of(WebProperties properties) {
+    int status = properties.notAcquiredStatus();
+    if (status < 400 || status > 599) {
+      throw new InvalidConfigurationPropertyValueException(
+          "monolock.web.not-acquired-status", status, "it must be between 400 and 599");
+    }
+    return new LockProblems(HttpStatusCode.valueOf(status), properties.showKeys());
+  }
 
   /** Logs the error of a request and returns the response body. */
   ProblemDetail report(LockException error, String request, String path) {

@@ -2,6 +2,7 @@
 package io.monolock.spring.web;
 
 import io.monolock.spring.properties.BooleanProperties;
+import io.monolock.spring.properties.WebProperties;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -40,7 +41,7 @@ public final class WebAutoConfiguration {
     @Bean
     LockProblemHandler monolockProblemHandler(
         WebProperties properties, ServerCodecConfigurer codecs) {
-      return new LockProblemHandler(properties.problems(), codecs.getWriters());
+      return new LockProblemHandler(LockProblems.of(properties), codecs.getWriters());
     }
   }
 
@@ -52,7 +53,7 @@ public final class WebAutoConfiguration {
     LockProblemResolver monolockProblemResolver(
         WebProperties properties, ObjectProvider<RequestMappingHandlerAdapter> adapters) {
       return new LockProblemResolver(
-          properties.problems(),
+          LockProblems.of(properties),
           adapters
               .orderedStream()
               .flatMap(adapter -> adapter.getMessageConverters().stream())

@@ -22,6 +22,7 @@ import io.monolock.test.RedisServer;
 import io.monolock.test.Stranger;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
@@ -45,6 +46,7 @@ import org.springframework.boot.test.context.assertj.AssertableApplicationContex
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import reactor.core.scheduler.Schedulers;
@@ -434,6 +436,24 @@ class RedisStoreConfigurationTest {
             });
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "redis://cache.invalid/one, the database",
+    "redis://cache.invalid:70000, address or a parameter is invalid",
+    "cache.invalid, the scheme is missing"
+  })
+  void otherUrlErrorsGiveNoAdviceAboutTls(String url, String part) {
+    withoutSpringData
+        .withPropertyValues("monolock.redis.url=" + url, "monolock.redis.ssl.enabled=false")
+        .run(
+            context ->
+                assertThat(context)
+                    .getFailure()
+                    .rootCause()
+                    .hasMessageContaining(part)
+                    .hasMessageNotContaining("TLS"));
+  }
+
   @SuppressWarnings("deprecation") // Lettuce 6.6 has no replacement
   private static void assertCredentials(RedisURI uri, String username, String password) {
     var credentials = uri.getCredentialsProvider().resolveCredentials().block(TIMEOUT);
@@ -469,9 +489,13 @@ class RedisStoreConfigurationTest {
 
   /** Kubernetes sets such environment variables if a service is named monolock-redis. */
   @Test
-  void unknownRedisPropertyDoesNotRequireUrl() {
+  void unknownRedisVariableDoesNotRequireUrl() {
+    var variables =
+        new SystemEnvironmentPropertySource(
+            "systemEnvironment", Map.of("MONOLOCK_REDIS_PORT", "tcp://10.0.0.1:6379"));
     withoutSpringData
-        .withPropertyValues("monolock.redis.port=tcp://10.0.0.1:6379")
+        .withInitializer(
+            context -> context.getEnvironment().getPropertySources().addFirst(variables))
         .run(context -> assertThat(context).hasNotFailed());
   }
 

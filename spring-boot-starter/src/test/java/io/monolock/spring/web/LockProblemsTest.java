@@ -12,6 +12,7 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.spring.WebApp;
+import io.monolock.spring.properties.WebProperties;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Map;
@@ -306,7 +307,7 @@ class LockProblemsTest {
   @ParameterizedTest
   @ValueSource(ints = {399, 600, 0})
   void nonErrorStatusIsRejected(int status) {
-    assertThatThrownBy(() -> new WebProperties(true, status, false).notAcquired())
+    assertThatThrownBy(() -> LockProblems.of(new WebProperties(true, status, false, true, true)))
         .hasMessageContainingAll(
             "monolock.web.not-acquired-status", "'" + status + "'", "between 400 and 599");
   }

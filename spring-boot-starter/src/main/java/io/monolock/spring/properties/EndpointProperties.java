@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.actuate;
+package io.monolock.spring.properties;
 
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
@@ -11,4 +11,4 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *     holds it.
  */
 @ConfigurationProperties("monolock.endpoint")
-record EndpointProperties(@DefaultValue("false") boolean forceReleaseEnabled) {}
+public record EndpointProperties(@DefaultValue("false") boolean forceReleaseEnabled) {}
