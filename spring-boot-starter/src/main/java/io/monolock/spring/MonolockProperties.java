@@ -31,9 +31,9 @@ import reactor.util.retry.RetryBackoffSpec;
  * @param holdAtLeast Minimum time for which keys stay locked, measured from the acquisition.
  * @param finishOnCancel Whether a cancelled body runs to completion before the lock is released.
  *     Unless this is set, futures and most Locked methods continue for up to one TTL.
- * @param holdUntilCommit Whether a Locked method that is called inside a transaction keeps its lock
- *     until that transaction completes. Unless this is set, a method that is neither transactional
- *     nor shared holds its lock less strictly.
+ * @param holdUntilCommit Whether a lock that is taken inside a transaction must last until that
+ *     transaction completes. Unless this is set, a method that is neither transactional nor shared
+ *     holds its lock less strictly.
  * @param fair Whether to grant exclusive locks in FIFO order across instances.
  * @param commandTimeout Timeout for one call to the store.
  * @param closeTimeout Maximum time that shutdown waits for running bodies and releases. It applies

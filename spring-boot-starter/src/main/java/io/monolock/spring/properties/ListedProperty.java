@@ -33,7 +33,7 @@ record ListedProperty(ConfigurationPropertyName name, ConfigurationPropertySourc
   }
 
   /** Returns the place in a file that a property comes from, if Spring Boot has recorded it. */
-  static Optional<TextResourceOrigin> placeOf(ConfigurationProperty property) {
+  private static Optional<TextResourceOrigin> placeOf(ConfigurationProperty property) {
     Origin origin = property.getOrigin();
     while (origin instanceof PropertySourceOrigin wrapper) {
       origin = wrapper.getOrigin();
