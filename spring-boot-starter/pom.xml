@@ -59,6 +59,11 @@
       <scope>provided</scope>
     </dependency>
     <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-cache</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
       <groupId>redis.clients</groupId>
       <artifactId>jedis</artifactId>
       <scope>provided</scope>
@@ -334,7 +339,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
-          <excludePackageNames>io.monolock.spring.aop.context:io.monolock.spring.aop.keys:io.monolock.spring.aop.signature:io.monolock.spring.properties:io.monolock.spring.shutdown:io.monolock.spring.transaction</excludePackageNames>
+          <excludePackageNames>io.monolock.spring.aop.context:io.monolock.spring.aop.keys:io.monolock.spring.aop.response:io.monolock.spring.aop.signature:io.monolock.spring.cache:io.monolock.spring.properties:io.monolock.spring.shutdown:io.monolock.spring.transaction</excludePackageNames>
         </configuration>
       </plugin>
     </plugins>

@@ -68,6 +68,11 @@ public final class LockedAutoConfiguration {
   }
 
   @Bean
+  static ResponseCheck.Placement monolockResponseCheck() {
+    return new ResponseCheck.Placement();
+  }
+
+  @Bean
   @ConditionalOnMissingBean
   @ConditionalOnSingleCandidate(ReactiveLocker.class)
   BlockingLocker monolockBlockingLocker(ReactiveLocker locker, ConfigurableBeanFactory beans) {
