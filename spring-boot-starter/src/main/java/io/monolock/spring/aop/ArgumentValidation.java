@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.framework.Advised;
@@ -21,8 +22,16 @@ final class ArgumentValidation {
 
   private ArgumentValidation() {}
 
+  /** Returns advice that validates the arguments of a call, but not its result. */
+  static MethodInterceptor withoutResult(MethodValidationInterceptor validation) {
+    return call -> {
+      check(validation, call);
+      return call.proceed();
+    };
+  }
+
   /** Throws the violation of the call's arguments, if there is one. */
-  static void check(MethodValidationInterceptor validation, MethodInvocation call)
+  private static void check(MethodValidationInterceptor validation, MethodInvocation call)
       throws Throwable {
     try {
       validation.invoke(
@@ -38,7 +47,7 @@ final class ArgumentValidation {
 
   /** Returns the violation of the call's arguments, which a key error would otherwise hide. */
   static RuntimeException violationOr(RuntimeException keyError, MethodInvocation call) {
-    if (InnerAdvice.proxyOf(call) instanceof Advised proxy) {
+    if (RedirectedInvocation.proxyOf(call) instanceof Advised proxy) {
       for (Advisor advisor : proxy.getAdvisors()) {
         if (advisor.getAdvice() instanceof MethodValidationInterceptor validation) {
           try {

@@ -21,6 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import reactor.core.publisher.Mono;
 
 /** A method that runs in place of one locked method, for one type of acquisition failure. */
@@ -29,8 +31,15 @@ final class Fallback {
   private static final Logger LOG = LoggerFactory.getLogger(Fallback.class);
   private static final long WARNING_INTERVAL = SECONDS.toNanos(10);
 
+  /** By name, because spring-tx is optional. */
+  private static final List<String> TRANSACTIONAL =
+      List.of(
+          "org.springframework.transaction.annotation.Transactional",
+          "jakarta.transaction.Transactional");
+
   private final SourceSignature signature;
   private final Class<?> handled;
+  private final boolean transactional;
   private final int exceptionIndex;
   private final List<ValueParameter> conversions;
   private final Map<Method, Optional<ValueParameter>> boxedResults = new ConcurrentHashMap<>();
@@ -39,6 +48,9 @@ final class Fallback {
   Fallback(SourceSignature signature, List<ValueParameter> ofLocked) {
     this.signature = signature;
     this.handled = signature.lastParameter();
+    MergedAnnotations annotations =
+        MergedAnnotations.from(signature.method(), SearchStrategy.TYPE_HIERARCHY);
+    this.transactional = TRANSACTIONAL.stream().anyMatch(annotations::isPresent);
     this.exceptionIndex = signature.parameters().size() - 1;
     List<ValueParameter> own = KotlinBridge.convertedFor(signature.method(), signature.beanClass());
     this.conversions =
@@ -53,6 +65,11 @@ final class Fallback {
 
   boolean handlesOutage() {
     return handled == LockStoreException.class;
+  }
+
+  /** Returns whether the fallback itself declares a transaction, and not only its class. */
+  boolean isTransactional() {
+    return transactional;
   }
 
   boolean suspends() {
@@ -72,14 +89,13 @@ final class Fallback {
   }
 
   /** Returns the result in the form that the rest of the call would have returned. */
-  @Nullable Object invoke(LockedMethod locked, MethodInvocation call, Throwable error)
+  @Nullable Object invoke(
+      LockedMethod locked, MethodInvocation call, @Nullable Object[] arguments, Throwable error)
       throws Throwable {
     log(locked, error);
     Object result =
         AopUtils.invokeJoinpointUsingReflection(
-            withoutProxies(call.getThis()),
-            signature.method(),
-            arguments(call.getArguments(), error));
+            withoutProxies(call.getThis()), signature.method(), arguments(arguments, error));
     if (locked.result() == ResultType.SUSPENDED && !suspends()) {
       return Mono.justOrEmpty(result);
     }

@@ -1,57 +1,72 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import java.lang.reflect.Method;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
 import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInterceptor;
-import org.aopalliance.intercept.MethodInvocation;
-import org.jspecify.annotations.Nullable;
-import org.springframework.aop.Advisor;
+import org.springframework.aop.IntroductionInterceptor;
+import org.springframework.aop.aspectj.AbstractAspectJAdvice;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.target.EmptyTargetSource;
 import org.springframework.validation.beanvalidation.MethodValidationInterceptor;
 
 /**
- * Applies the argument validation and the method security inside the lock to a fallback, so that it
- * admits no call that the method would refuse. The advice outside the lock has already run.
+ * Decides which advice a fallback gets, so that it admits and shows no more than its method.
+ * Libraries are recognized by name, because they are optional and their types vary by version.
  */
 final class FallbackGuards {
 
-  /** Recognized by name, because Spring Security is optional and its types vary by version. */
   private static final String SECURITY = "org.springframework.security.";
+  private static final String TRANSACTION = "org.springframework.transaction.";
+
+  /** Their caches, retries and meters would take the fallback's result for the method's. */
+  private static final List<String> LIBRARIES =
+      List.of(
+          "org.springframework.", "io.github.resilience4j.", "io.micrometer.", "io.opentelemetry.");
 
   private FallbackGuards() {}
 
-  /** Runs the guards of the called method, in their usual order, and then the fallback. */
-  static @Nullable Object run(MethodInvocation call, MethodInterceptor fallback) throws Throwable {
-    List<Advisor> guards =
-        InnerAdvice.of(
-            InnerAdvice.proxyOf(call),
-            call.getMethod(),
-            advice -> advice instanceof MethodInterceptor && isGuard(advice));
-    MethodInterceptor chain = fallback;
-    for (int i = guards.size() - 1; i >= 0; i--) {
-      chain = guarded((MethodInterceptor) guards.get(i).getAdvice(), chain);
-    }
-    return chain.invoke(call);
-  }
-
-  private static MethodInterceptor guarded(MethodInterceptor guard, MethodInterceptor rest) {
-    if (guard instanceof MethodValidationInterceptor validation) {
-      return call -> {
-        ArgumentValidation.check(validation, call);
-        return rest.invoke(call);
-      };
-    }
-    return call -> guard.invoke(new RedirectedInvocation(call, rest));
-  }
-
+  /** Returns whether this is validation, method security or the application's own advice. */
   static boolean isGuard(Advice advice) {
-    return advice instanceof MethodValidationInterceptor || isSecurity(advice);
+    return isCheck(advice)
+        || !(advice instanceof IntroductionInterceptor
+            || advice instanceof RetryPlacement.ConditionalRetry
+            || advice instanceof ResponseCheck
+            || LIBRARIES.stream().anyMatch(library -> isFrom(library, advice)));
   }
 
-  private static boolean isSecurity(Advice advice) {
-    return Stream.<Class<?>>iterate(advice.getClass(), Objects::nonNull, Class::getSuperclass)
-        .anyMatch(type -> type.getName().startsWith(SECURITY));
+  static boolean isTransaction(Advice advice) {
+    return isFrom(TRANSACTION, advice);
+  }
+
+  /**
+   * Returns whether the advice could run the method itself, and so without the lock. If a proxy has
+   * no target for a method, as for a remote client, one of its interceptors implements it.
+   */
+  static boolean mayImplement(Method method, Advice advice, Advised proxy) {
+    Class<?> target =
+        proxy.getTargetSource() instanceof EmptyTargetSource ? null : proxy.getTargetClass();
+    return (target == null || !method.getDeclaringClass().isAssignableFrom(target))
+        && advice instanceof MethodInterceptor
+        && !(advice instanceof AbstractAspectJAdvice || isCheck(advice));
+  }
+
+  private static boolean isCheck(Advice advice) {
+    return advice instanceof MethodValidationInterceptor || isFrom(SECURITY, advice);
+  }
+
+  /** A subclass of a library's advice counts too, but not one of a base class for advisors. */
+  private static boolean isFrom(String library, Advice advice) {
+    Stream<Class<?>> authors =
+        advice instanceof AbstractAspectJAdvice ofAspect
+            ? Stream.of(ofAspect.getAspectJAdviceMethod().getDeclaringClass())
+            : Stream.<Class<?>>iterate(
+                    AopUtils.getTargetClass(advice), Objects::nonNull, Class::getSuperclass)
+                .filter(Advice.class::isAssignableFrom);
+    return authors.anyMatch(type -> type.getName().startsWith(library));
   }
 }

@@ -52,8 +52,7 @@ final class LockedCall {
     this.method = original.method;
     this.invocation =
         RedirectedInvocation.endingIn(
-            rest -> FallbackGuards.run(rest, admitted -> fallback.invoke(method, admitted, error)),
-            original.invocation);
+            rest -> new FallbackChain(method, fallback, rest, error).run(), original.invocation);
     this.fallback = fallback;
     this.locker = original.locker;
     this.keys = original.keys;
@@ -94,7 +93,7 @@ final class LockedCall {
     return method.mayBeSkipped() && !begun && error instanceof LockNotAcquiredException;
   }
 
-  /** Returns a call that runs a fallback in place of the remaining advice and the method. */
+  /** Returns a call that runs a fallback in place of the method. */
   Optional<LockedCall> fallbackFor(Throwable error) {
     if (begun) {
       return Optional.empty();

@@ -6,6 +6,7 @@ import java.lang.reflect.Method;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
+import org.springframework.aop.ProxyMethodInvocation;
 
 /** A view of an invocation that proceeds to the given interceptor instead of its next advice. */
 record RedirectedInvocation(MethodInvocation original, MethodInterceptor next)
@@ -16,6 +17,14 @@ record RedirectedInvocation(MethodInvocation original, MethodInterceptor next)
     return call instanceof RedirectedInvocation view
         ? new RedirectedInvocation(endingIn(end, view.original), view.next)
         : new RedirectedInvocation(call, end);
+  }
+
+  /** Returns the proxy that has received a call, or null if it is unknown. */
+  static @Nullable Object proxyOf(MethodInvocation call) {
+    if (call instanceof RedirectedInvocation view) {
+      return proxyOf(view.original);
+    }
+    return call instanceof ProxyMethodInvocation ofProxy ? ofProxy.getProxy() : null;
   }
 
   @Override

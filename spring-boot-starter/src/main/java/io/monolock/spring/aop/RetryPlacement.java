@@ -8,6 +8,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
@@ -88,8 +89,15 @@ final class RetryPlacement implements BeanPostProcessor, AopInfrastructureBean {
 
   private static Advisor onlyIf(Predicate<MethodInvocation> condition, PointcutAdvisor advisor) {
     MethodInterceptor retry = (MethodInterceptor) advisor.getAdvice();
-    MethodInterceptor conditional =
-        call -> condition.test(call) ? retry.invoke(call) : call.proceed();
-    return new DefaultPointcutAdvisor(advisor.getPointcut(), conditional);
+    return new DefaultPointcutAdvisor(
+        advisor.getPointcut(), new ConditionalRetry(condition, retry));
+  }
+
+  record ConditionalRetry(Predicate<MethodInvocation> condition, MethodInterceptor retry)
+      implements MethodInterceptor {
+    @Override
+    public @Nullable Object invoke(MethodInvocation call) throws Throwable {
+      return condition.test(call) ? retry.invoke(call) : call.proceed();
+    }
   }
 }
