@@ -202,6 +202,24 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <groupId>io.mockk</groupId>
+      <artifactId>mockk-jvm</artifactId>
+      <version>1.14.13</version>
+      <scope>test</scope>
+    </dependency>
+    <!-- for open-in-view; without the module that would give every test application a DataSource -->
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-jpa</artifactId>
+      <scope>test</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>org.springframework.boot</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-reflect</artifactId>
       <scope>test</scope>
@@ -339,7 +357,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
-          <excludePackageNames>io.monolock.spring.aop.context:io.monolock.spring.aop.keys:io.monolock.spring.aop.response:io.monolock.spring.aop.signature:io.monolock.spring.cache:io.monolock.spring.properties:io.monolock.spring.shutdown:io.monolock.spring.transaction</excludePackageNames>
+          <excludePackageNames>io.monolock.spring.aop.context:io.monolock.spring.aop.keys:io.monolock.spring.aop.response:io.monolock.spring.aop.signature:io.monolock.spring.cache:io.monolock.spring.checks:io.monolock.spring.checks.refusal:io.monolock.spring.properties:io.monolock.spring.shutdown:io.monolock.spring.transaction</excludePackageNames>
         </configuration>
       </plugin>
     </plugins>

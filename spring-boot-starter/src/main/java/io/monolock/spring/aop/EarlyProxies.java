@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
-import java.lang.reflect.Method;
+import io.monolock.spring.aop.signature.LockedAnnotations;
+import io.monolock.spring.checks.refusal.Refusal;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.BeanFactory;
@@ -28,8 +29,6 @@ final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Or
 
   static final String BEAN_NAME = "monolockEarlyProxies";
 
-  private static final Logger LOG = LoggerFactory.getLogger(EarlyProxies.class);
-
   /**
    * A bean in creation.
    *
@@ -38,6 +37,7 @@ final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Or
   private record Early(Object target, Object proxy, boolean restorable) {}
 
   private final Map<String, Early> inCreation = new ConcurrentHashMap<>();
+  private final Map<String, List<Refusal>> refusals = new ConcurrentHashMap<>();
 
   @Override
   public int getOrder() {
@@ -67,14 +67,22 @@ final class EarlyProxies implements SmartInstantiationAwareBeanPostProcessor, Or
       return early.proxy();
     }
     inCreation.remove(name);
-    for (Method method : entryPoints.lockedJobsAndListeners()) {
-      LOG.warn(
-          "{}: Spring calls this method without the lock, because bean '{}' is in a dependency"
-              + " cycle. Break the cycle, for example with @Lazy where the bean is injected.",
-          LockedMethod.nameOf(method, entryPoints.type()),
-          name);
-    }
+    refusals.put(
+        name,
+        entryPoints.lockedJobsAndListeners().stream()
+            .map(
+                method ->
+                    new Refusal(
+                        "%s: Spring would call this method without the lock, because bean '%s' is in a dependency cycle."
+                            .formatted(LockedAnnotations.nameOf(method, entryPoints.type()), name),
+                        "Break the cycle, for example with @Lazy where the bean is injected."))
+            .toList());
     return bean;
+  }
+
+  /** Returns the jobs and listeners of a bean for which the proxy could not be substituted. */
+  List<Refusal> takeRefusals(String name) {
+    return Objects.requireNonNullElse(refusals.remove(name), List.of());
   }
 
   /** Runs last: Spring registers unordered merged-definition post-processors after all others. */

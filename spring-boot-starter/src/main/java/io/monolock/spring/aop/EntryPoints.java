@@ -3,11 +3,14 @@ package io.monolock.spring.aop;
 
 import io.monolock.spring.Locked;
 import io.monolock.spring.aop.signature.KotlinBridge;
+import io.monolock.spring.aop.signature.LockedAnnotations;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.springframework.aop.support.AopUtils;
+import org.springframework.context.event.EventListener;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.util.ClassUtils;
@@ -32,6 +35,11 @@ record EntryPoints(Class<?> type) {
           "org.springframework.lang.",
           "org.springframework.transaction.");
 
+  private static final String JOB_ANNOTATION = ".*(Scheduled|Listener|(Kafka|Rabbit)Handler)";
+
+  private static final String JOB_TYPE =
+      "(org\\.springframework|jakarta\\.jms)\\..*(Listener|Runner|Tasklet|QuartzJobBean)|org\\.quartz\\.Job";
+
   /** Returns whether a locked method can be found by another annotation or by an interface. */
   boolean mayBeLocked() {
     return locked().anyMatch(method -> isAnnotated(method) || isInInterface(method));
@@ -49,18 +57,34 @@ record EntryPoints(Class<?> type) {
                     : Modifier.isStatic(method.getModifiers()) || isOverridable(method));
   }
 
-  /** Returns the locked methods with {@code @Scheduled}, {@code @KafkaListener} and the like. */
+  /**
+   * Returns the locked methods with {@code @Scheduled}, {@code @KafkaListener} and the like. An
+   * event listener is not among them, because Spring looks up its bean by name.
+   */
   List<Method> lockedJobsAndListeners() {
     return locked()
         .filter(
             method ->
-                annotations(method)
-                    .anyMatch(name -> name.matches(".*(Scheduled|Listener|MessageMapping)")))
+                ByName.hasAnnotation(method, ".*\\.Scheduled")
+                    || (ByName.hasAnnotation(method, JOB_ANNOTATION)
+                        && !ByName.hasAnnotation(
+                            method, Pattern.quote(EventListener.class.getName()))))
         .toList();
   }
 
+  /** Returns whether a framework calls the method, and not for an HTTP request. */
+  static boolean isJobOrListener(Method method, Class<?> type) {
+    return ByName.hasAnnotation(method, JOB_ANNOTATION + "|.*\\.(MessageMapping|ServiceActivator)")
+        || ByName.supertypes(type, JOB_TYPE)
+            .flatMap(job -> Stream.of(job.getDeclaredMethods()))
+            .anyMatch(
+                declared ->
+                    declared.getName().equals(method.getName())
+                        && declared.getParameterCount() == method.getParameterCount());
+  }
+
   private Stream<Method> locked() {
-    return LockedMethods.annotationsIn(type).keySet().stream();
+    return LockedAnnotations.annotationsIn(type).keySet().stream();
   }
 
   private boolean isInInterface(Method method) {

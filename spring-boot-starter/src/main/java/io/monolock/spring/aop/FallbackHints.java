@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import io.monolock.spring.aop.signature.LockedAnnotations;
 import java.lang.reflect.Method;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +21,7 @@ final class FallbackHints implements BeanRegistrationAotProcessor {
   public @Nullable BeanRegistrationAotContribution processAheadOfTime(RegisteredBean bean) {
     Class<?> type = ClassUtils.getUserClass(bean.getBeanClass());
     List<Method> fallbacks =
-        LockedMethods.annotationsIn(type).values().stream()
+        LockedAnnotations.annotationsIn(type).values().stream()
             .map(locked -> locked.getString("fallback"))
             .filter(name -> !name.isEmpty())
             .flatMap(name -> FallbackReader.methodsNamed(name, type))

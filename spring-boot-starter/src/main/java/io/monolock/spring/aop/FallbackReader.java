@@ -7,6 +7,7 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
 import io.monolock.spring.aop.keys.KeyArguments;
 import io.monolock.spring.aop.signature.KotlinBridge;
+import io.monolock.spring.aop.signature.LockedAnnotations;
 import io.monolock.spring.aop.signature.SourceSignature;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -154,9 +155,9 @@ final class FallbackReader {
 
   private boolean servesAnotherMethod(SourceSignature overload) {
     Class<?> type = locked.beanClass();
-    return LockedMethods.annotationsIn(type).entrySet().stream()
+    return LockedAnnotations.annotationsIn(type).entrySet().stream()
         .filter(each -> each.getValue().getString("fallback").equals(name))
-        .map(each -> new SourceSignature(LockedMethods.ofClass(each.getKey(), type), type))
+        .map(each -> new SourceSignature(LockedAnnotations.ofClass(each.getKey(), type), type))
         .anyMatch(overload::extendsParametersOf);
   }
 

@@ -14,29 +14,28 @@ import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.support.StaticMethodMatcherPointcut;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
-import org.springframework.core.Ordered;
 
 /** Selects the methods to lock, and orders the lock relative to other advice. */
-final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSingleton {
+final class LockedAdvisor
+    implements PointcutAdvisor, DeclarationSource, SmartInitializingSingleton {
 
   /** Outside the transaction advice, which has the lowest precedence by default. */
   static final int ORDER = LOWEST_PRECEDENCE - 1_000;
 
   private final LockedMethods methods;
   private final ObjectProvider<SkipObserver> skipObservers;
-  private final DeclarationChecks checks;
+  private final TransactionRegistration registration;
   private final LockedInterceptor interceptor;
   private final Pointcut pointcut;
 
   LockedAdvisor(
       LockedMethods methods,
       ObjectProvider<SkipObserver> skipObservers,
-      @Nullable Transactions transactions,
-      DeclarationChecks checks) {
+      @Nullable Transactions transactions) {
     this.methods = methods;
     this.skipObservers = skipObservers;
-    this.checks = checks;
-    this.interceptor = new LockedInterceptor(methods, checks, skipObservers, transactions);
+    this.registration = new TransactionRegistration(transactions);
+    this.interceptor = new LockedInterceptor(methods, registration, skipObservers, transactions);
     this.pointcut = new LockedPointcut(methods);
   }
 
@@ -53,6 +52,11 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
   @Override
   public int getOrder() {
     return ORDER;
+  }
+
+  @Override
+  public LockedClass describe(Class<?> type) {
+    return methods.describe(type);
   }
 
   /** Returns whether outer advice receives a future before the method has run. */
@@ -78,7 +82,7 @@ final class LockedAdvisor implements PointcutAdvisor, Ordered, SmartInitializing
             skipObservers.forEach(observer -> observer.maySkip(locked.method()));
           }
         });
-    checks.atStartup();
+    registration.atStartup(methods);
   }
 
   private static final class LockedPointcut extends StaticMethodMatcherPointcut {

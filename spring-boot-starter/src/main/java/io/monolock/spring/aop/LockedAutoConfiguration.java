@@ -43,7 +43,7 @@ import org.springframework.core.type.AnnotationMetadata;
 @Import({
   LockedAutoConfiguration.AutoProxies.class,
   ContextPropagationConfiguration.class,
-  ProxyBypassConfiguration.class
+  ChecksConfiguration.class
 })
 @ImportRuntimeHints(KeyExpressions.Hints.class)
 @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
@@ -56,11 +56,6 @@ public final class LockedAutoConfiguration {
 
   /** Created by Spring. */
   LockedAutoConfiguration() {}
-
-  @Bean
-  static CallbackCheck monolockCallbackCheck() {
-    return new CallbackCheck();
-  }
 
   @Bean
   static RetryPlacement monolockRetryPlacement() {
@@ -101,19 +96,15 @@ public final class LockedAutoConfiguration {
       this.context = context;
     }
 
-    @Bean
+    @Bean(DeclarationSource.BEAN_NAME)
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     LockedAdvisor monolockLockedAdvisor() {
       var beans =
           (ConfigurableListableBeanFactory) requireNonNull(context).getAutowireCapableBeanFactory();
       AttributeResolver attributes = new AttributeResolver(beans, context.getEnvironment());
       LockedMethods methods = new LockedMethods(new LockedMethod.Reader(beans, attributes));
-      Transactions transactions = transactionsOf(beans);
       return new LockedAdvisor(
-          methods,
-          beans.getBeanProvider(SkipObserver.class),
-          transactions,
-          new DeclarationChecks(beans, methods, transactions));
+          methods, beans.getBeanProvider(SkipObserver.class), transactionsOf(beans));
     }
   }
 

@@ -36,17 +36,17 @@ final class LockedInterceptor implements MethodInterceptor {
   private static final Logger LOG = LoggerFactory.getLogger(LockedInterceptor.class);
 
   private final LockedMethods methods;
-  private final DeclarationChecks checks;
+  private final TransactionRegistration registration;
   private final ObjectProvider<SkipObserver> skipObservers;
   private final @Nullable Transactions transactions;
 
   LockedInterceptor(
       LockedMethods methods,
-      DeclarationChecks checks,
+      TransactionRegistration registration,
       ObjectProvider<SkipObserver> skipObservers,
       @Nullable Transactions transactions) {
     this.methods = methods;
-    this.checks = checks;
+    this.registration = registration;
     this.skipObservers = skipObservers;
     this.transactions = transactions;
   }
@@ -57,7 +57,7 @@ final class LockedInterceptor implements MethodInterceptor {
     if (method == null || isLockedItself(invocation.getThis())) {
       return invocation.proceed();
     }
-    checks.beforeCall(method, invocation);
+    registration.beforeCall(method);
     return switch (method.result()) {
       case BLOCKING, ASYNC_FUTURE ->
           blocking(newCall(method, invocation, options -> Cancellation.FOLLOWS));

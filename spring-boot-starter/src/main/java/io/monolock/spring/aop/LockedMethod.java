@@ -8,6 +8,7 @@ import io.monolock.spring.aop.keys.AttributeResolver;
 import io.monolock.spring.aop.keys.KeyArguments;
 import io.monolock.spring.aop.keys.KeyExpressions;
 import io.monolock.spring.aop.signature.KotlinBridge;
+import io.monolock.spring.aop.signature.LockedAnnotations;
 import io.monolock.spring.aop.signature.SourceSignature;
 import io.monolock.spring.transaction.LockRequest.Declaration;
 import java.lang.reflect.Method;
@@ -16,7 +17,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.core.annotation.AnnotatedElementUtils;
@@ -82,19 +82,27 @@ record LockedMethod(
     return new Declaration(name, method, beanClass, settings().holdUntilCommit(), mayBeSkipped);
   }
 
+  LockedDeclaration describe(MergedAnnotation<Locked> annotation) {
+    LockedDeclaration.Result kind =
+        switch (result) {
+          case BLOCKING -> LockedDeclaration.Result.PLAIN;
+          case SUSPENDED -> LockedDeclaration.Result.SUSPENDED;
+          case MONO, FUTURE, ASYNC_FUTURE -> LockedDeclaration.Result.SINGLE;
+          case FLUX -> LockedDeclaration.Result.STREAM;
+        };
+    return new LockedDeclaration(
+        name,
+        method,
+        beanClass,
+        annotation,
+        kind,
+        isAsync(method, beanClass),
+        fallbacks.stream().map(Fallback::method).toList());
+  }
+
   @Override
   public String toString() {
     return name;
-  }
-
-  static String nameOf(Method method, Class<?> type) {
-    return "@Locked on "
-        + type.getName()
-        + "."
-        + SourceSignature.declaredName(method)
-        + Arrays.stream(method.getParameterTypes())
-            .map(Class::getSimpleName)
-            .collect(Collectors.joining(", ", "(", ")"));
   }
 
   /** Reads methods in one application. */
@@ -122,7 +130,7 @@ record LockedMethod(
         Class<?> actualType,
         Method annotated,
         MergedAnnotation<Locked> locked) {
-      String name = nameOf(function, type);
+      String name = LockedAnnotations.nameOf(function, type);
       return naming(
           name,
           () -> {

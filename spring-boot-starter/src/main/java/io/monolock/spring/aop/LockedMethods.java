@@ -1,32 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
+import static io.monolock.spring.aop.signature.LockedAnnotations.annotationsIn;
+import static io.monolock.spring.aop.signature.LockedAnnotations.nameOf;
+import static io.monolock.spring.aop.signature.LockedAnnotations.ofClass;
+import static java.util.Objects.requireNonNull;
+
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.Locked;
+import io.monolock.spring.aop.signature.DeclaredResult;
+import io.monolock.spring.aop.signature.DeferredResults;
 import io.monolock.spring.aop.signature.KotlinBridge;
+import io.monolock.spring.checks.refusal.Refusal;
 import java.lang.reflect.Method;
-import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
-import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.BeansException;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.NoUniqueBeanDefinitionException;
-import org.springframework.core.BridgeMethodResolver;
-import org.springframework.core.MethodIntrospector;
-import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.annotation.MergedAnnotation;
-import org.springframework.core.annotation.MergedAnnotations;
-import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.util.ClassUtils;
-import org.springframework.util.ConcurrentReferenceHashMap;
+import org.springframework.util.StringUtils;
 
 /**
  * The {@link Locked} methods of each class. A class's methods are read once and together, so that a
@@ -34,11 +35,8 @@ import org.springframework.util.ConcurrentReferenceHashMap;
  */
 final class LockedMethods {
 
-  private static final Logger LOG = LoggerFactory.getLogger(LockedMethods.class);
-  private static final Map<Class<?>, Map<Method, MergedAnnotation<Locked>>> ANNOTATIONS =
-      new ConcurrentReferenceHashMap<>();
-
   private final Map<Class<?>, Map<Method, LockedMethod>> byClass = new ConcurrentHashMap<>();
+  private final Map<Class<?>, Set<Refusal>> invalidOverrides = new ConcurrentHashMap<>();
   private final LockedMethod.Reader reader;
 
   LockedMethods(LockedMethod.Reader reader) {
@@ -56,16 +54,6 @@ final class LockedMethods {
   @Nullable LockedMethod of(Method method, Class<?> targetClass) {
     Map<Method, LockedMethod> all = in(targetClass);
     return all.isEmpty() ? null : all.get(ofClass(method, targetClass));
-  }
-
-  /**
-   * Returns the class's implementation of a method. Interfaces that declare the same method share
-   * one implementation, even in a proxy.
-   */
-  static Method ofClass(Method method, Class<?> type) {
-    Class<?> userClass = ClassUtils.getUserClass(type);
-    return AopUtils.getMostSpecificMethod(
-        BridgeMethodResolver.findBridgedMethod(KotlinBridge.follow(method, userClass)), userClass);
   }
 
   @Nullable LockedMethod of(MethodInvocation invocation) {
@@ -104,9 +92,19 @@ final class LockedMethods {
     byClass.values().forEach(methods -> methods.values().forEach(action));
   }
 
-  /** Returns nothing for a class that no locking proxy has asked about. */
-  Collection<LockedMethod> alreadyRead(Class<?> type) {
-    return byClass.getOrDefault(ClassUtils.getUserClass(type), Map.of()).values();
+  /** Does not remember a class whose bean has yet to be created, so that it stays lazy. */
+  LockedClass describe(Class<?> type) {
+    Map<Method, LockedMethod> known = byClass.get(type);
+    Map<Method, LockedMethod> methods = known != null ? known : read(type);
+    Map<Method, LockedDeclaration> declarations = new LinkedHashMap<>();
+    annotationsIn(type)
+        .forEach(
+            (annotated, locked) -> {
+              Method method = ofClass(annotated, type);
+              declarations.put(method, requireNonNull(methods.get(method)).describe(locked));
+            });
+    return new LockedClass(
+        type, declarations, List.copyOf(invalidOverrides.getOrDefault(type, Set.of())));
   }
 
   private Map<Method, LockedMethod> in(Class<?> type) {
@@ -120,11 +118,6 @@ final class LockedMethods {
     annotationsIn(type)
         .forEach(
             (method, locked) -> methods.put(ofClass(method, type), read(method, type, locked)));
-    warnAboutInherited(type, methods);
-    if (!methods.isEmpty()) {
-      BridgeWarnings.warnAboutUnpaired(type, methods);
-      SelfCalls.warnAbout(type, methods);
-    }
     return Map.copyOf(methods);
   }
 
@@ -138,69 +131,22 @@ final class LockedMethods {
     } catch (IllegalStateException invalidOverride) {
       // The application may call only the generic declaration, which can be valid by itself.
       LockedMethod generic = reader.read(method, method, type, locked);
-      boolean exposed = new ProxyCheck(reader.beans()).exposes(override, type);
-      BridgeWarnings.warnAboutInvalidOverride(method, override, exposed, invalidOverride);
+      boolean hidesLazyResult = hasDeferredResult(override) && !hasDeferredResult(method);
+      if (hidesLazyResult || new ProxyCheck(reader.beans()).exposes(override, type)) {
+        Throwable problem = Objects.requireNonNullElse(invalidOverride.getCause(), invalidOverride);
+        invalidOverrides
+            .computeIfAbsent(type, any -> ConcurrentHashMap.newKeySet())
+            .add(
+                new Refusal(
+                    nameOf(override, type)
+                        + ": calls of this override would fail or run without the lock.",
+                    StringUtils.capitalize(String.valueOf(problem.getMessage()))));
+      }
       return generic;
     }
   }
 
-  /** Reports annotated interface methods that a superclass without that interface implements. */
-  private static void warnAboutInherited(Class<?> type, Map<Method, LockedMethod> found) {
-    ClassUtils.getAllInterfacesForClassAsSet(type).stream()
-        .flatMap(declaring -> annotationsIn(declaring).keySet().stream())
-        .map(declared -> ofClass(declared, type))
-        .filter(method -> method.getDeclaringClass() != type && !found.containsKey(method))
-        .distinct()
-        .forEach(
-            method ->
-                LOG.warn(
-                    "{}: calls run without the lock, because the method is inherited from a class that"
-                        + " does not implement the annotated interface. Override it in the bean's class.",
-                    LockedMethod.nameOf(method, type)));
-  }
-
-  /** Finds the annotated methods of a class without validating them. */
-  static Map<Method, MergedAnnotation<Locked>> annotationsIn(Class<?> type) {
-    return ANNOTATIONS.computeIfAbsent(type, LockedMethods::scan);
-  }
-
-  private static Map<Method, MergedAnnotation<Locked>> scan(Class<?> type) {
-    if (!AnnotationUtils.isCandidateClass(type, Locked.class)) {
-      return Map.of();
-    }
-    try {
-      Map<Method, MergedAnnotation<Locked>> found =
-          MethodIntrospector.selectMethods(type, (Method method) -> annotationOf(method));
-      return found.isEmpty() ? found : oncePerFunction(found, type);
-    } catch (IllegalStateException | LinkageError e) {
-      // The signatures refer to missing classes, so the methods cannot be called either.
-      LOG.debug("Cannot inspect the methods of {}", type, e);
-      return Map.of();
-    }
-  }
-
-  /** Keeps a Kotlin bridge only if its target inherits the annotation through it. */
-  private static Map<Method, MergedAnnotation<Locked>> oncePerFunction(
-      Map<Method, MergedAnnotation<Locked>> found, Class<?> type) {
-    List<Method> bridges = KotlinBridge.in(type).stream().map(KotlinBridge::method).toList();
-    Map<Method, MergedAnnotation<Locked>> kept = new LinkedHashMap<>(found);
-    bridges.forEach(kept::remove);
-    for (Method bridge : bridges) {
-      Method function = ofClass(bridge, type);
-      if (kept.keySet().stream().noneMatch(method -> ofClass(method, type).equals(function))) {
-        MergedAnnotations.from(bridge, SearchStrategy.TYPE_HIERARCHY).stream(Locked.class)
-            // An annotation on a bridge is a copy, which Spring may have taken from an overload.
-            .filter(locked -> locked.getSource() instanceof Method source && !source.isBridge())
-            .findFirst()
-            .ifPresent(locked -> kept.put(bridge, locked));
-      }
-    }
-    return kept;
-  }
-
-  static @Nullable MergedAnnotation<Locked> annotationOf(Method method) {
-    MergedAnnotation<Locked> found =
-        MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY).get(Locked.class);
-    return found.isPresent() ? found : null;
+  private static boolean hasDeferredResult(Method method) {
+    return DeferredResults.isDeferred(new DeclaredResult(method).rawType());
   }
 }

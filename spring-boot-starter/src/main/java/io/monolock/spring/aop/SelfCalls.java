@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop;
 
-import io.monolock.spring.aop.CallReader.Call;
+import static io.monolock.spring.aop.ByName.hasAnnotation;
+
+import io.monolock.spring.aop.signature.LockedAnnotations;
 import io.monolock.spring.aop.signature.SourceSignature;
+import io.monolock.spring.aop.CallReader.Call;
+import io.monolock.spring.checks.refusal.Refusal;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -10,6 +14,7 @@ import java.lang.reflect.Constructor;
 import java.lang.reflect.Executable;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -22,20 +27,20 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.asm.ClassReader;
 import org.springframework.asm.Type;
-import org.springframework.core.annotation.MergedAnnotations;
-import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.core.env.PropertyResolver;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Warns about locked methods that their own bean calls on {@code this}. It follows the calls from
- * each method that can be called from outside, and stays silent if those may run under a lock.
+ * Refuses locked methods that their own bean calls on {@code this}. It follows the calls from each
+ * method that can be called from outside, and accepts them if they may run under the needed lock.
  */
 final class SelfCalls {
 
-  private static final Logger LOG = UnsafeDeclarations.logger("self-call");
+  private static final Logger LOG = LoggerFactory.getLogger(SelfCalls.class);
 
   /** The types through which code can take a distributed lock. Most are optional. */
   private static final Pattern LOCK_TYPE =
@@ -43,79 +48,96 @@ final class SelfCalls {
           "(io/monolock/(\\w+/)?\\w*(Lock|Locker|Mutex|Leadership)|concurrent/locks/Lock|LockRegistry"
               + "|net/javacrumbs/shedlock)\\b");
 
+  private static final String SHEDLOCK = ".*\\.SchedulerLock";
   private static final String CALLBACK = ".*\\.(PostConstruct|PreDestroy)";
   private static final String CALLED_BY_SPRING = CALLBACK + "|.*(Async|Scheduled|Listener|Mapping)";
 
   /** A method, with the local variables in which it receives the bean. */
   private record Code(Executable method, BitSet beanSlots) {}
 
+  private record SelfCall(LockedDeclaration target, String caller) {
+    void addTo(Map<String, Set<String>> callers, String remark) {
+      callers.computeIfAbsent(target.name(), any -> new TreeSet<>()).add(caller + remark);
+    }
+  }
+
   private final Class<?> type;
-  private final Map<Method, LockedMethod> locked;
+  private final Map<Method, LockedDeclaration> locked;
+  private final PropertyResolver properties;
   private final Map<Class<?>, Map<String, Executable>> members = new HashMap<>();
   private final Map<Class<?>, ClassReader> classFiles = new HashMap<>();
   private final Map<Code, List<Call>> calls = new HashMap<>();
 
-  private SelfCalls(Class<?> type, Map<Method, LockedMethod> locked) {
-    this.type = type;
-    this.locked = locked;
+  private SelfCalls(LockedClass locked, PropertyResolver properties) {
+    this.type = locked.type();
+    this.locked = locked.methods();
+    this.properties = properties;
   }
 
-  static void warnAbout(Class<?> type, Map<Method, LockedMethod> locked) {
+  static List<Refusal> check(LockedClass locked, PropertyResolver properties) {
+    // A generated proxy or a lambda is described by its interface, and has no bytecode to read.
+    if (locked.methods().values().stream().noneMatch(it -> it.beanClass() == locked.type())) {
+      return List.of();
+    }
     try {
-      if (!ProxyCheck.needsInterfaceProxy(type)) {
-        new SelfCalls(type, locked).callersByLockedMethod().forEach(SelfCalls::warn);
-      }
+      return new SelfCalls(locked, properties)
+          .callersByLockedMethod().entrySet().stream()
+              .map(found -> refusal(found.getKey(), found.getValue()))
+              .toList();
     } catch (RuntimeException | LinkageError e) {
-      LOG.debug("Cannot read the bytecode of {}", type, e);
+      LOG.debug("Cannot read the bytecode of {}", locked.type(), e);
+      return List.of();
     }
   }
 
-  private static void warn(String method, Set<String> callers) {
-    LOG.warn(
-        "{}: it runs without the lock when called from {}, because a call on this bypasses Spring's"
-            + " proxy. Move the locked method to another bean, or use withLock in the caller.",
-        method,
-        String.join(" or ", callers));
+  private static Refusal refusal(String method, Set<String> callers) {
+    return new Refusal(
+        "%s: it would run without the lock when called from %s, because a call on this bypasses Spring's proxy."
+            .formatted(method, String.join(" or ", callers)),
+        "Move the locked method to another bean. If the caller does not need that lock, move the"
+            + " method's body to a helper without @Locked, and call the helper from both.");
   }
 
   private Map<String, Set<String>> callersByLockedMethod() {
-    Set<Executable> guarded = new HashSet<>(locked.keySet());
-    locked.values().forEach(one -> one.fallbacks().forEach(it -> guarded.add(it.method())));
+    Set<Executable> fallbacks = new HashSet<>();
+    locked.values().forEach(method -> fallbacks.addAll(method.fallbacks()));
     Set<Executable> reachedUnderLock = new HashSet<>();
     Map<Executable, Walk> unlocked = new HashMap<>();
+    Map<String, Set<String>> callers = new TreeMap<>();
     for (Executable entry : membersOf(type).values()) {
-      boolean isGuarded = guarded.contains(withoutBridge(entry));
-      if (isGuarded || isEntryPoint(entry)) {
-        Walk walk = new Walk();
-        walk.visit(new Code(entry, BitSet.valueOf(new byte[] {1})), "");
-        if (isGuarded || walk.usesLock) {
-          walk.visited.forEach(code -> reachedUnderLock.add(code.method));
-        } else {
-          unlocked.put(entry, walk);
+      LockedDeclaration held = locked.get(withoutBridge(entry));
+      boolean isFallback = fallbacks.contains(withoutBridge(entry));
+      if (held == null && !isFallback && !isEntryPoint(entry)) {
+        continue;
+      }
+      Walk walk = new Walk();
+      walk.visit(new Code(entry, BitSet.valueOf(new byte[] {1})), "");
+      boolean isDoubtful = isFallback || walk.usesLock || hasAnnotation(entry, SHEDLOCK);
+      if (held == null && !isDoubtful) {
+        unlocked.put(entry, walk);
+        continue;
+      }
+      walk.visited.forEach(code -> reachedUnderLock.add(code.method));
+      if (held != null && !isDoubtful) {
+        String holder = SourceSignature.declaredName(held.method());
+        for (SelfCall call : walk.found) {
+          LockCoverage.gap(held.annotation(), call.target.annotation(), properties)
+              .ifPresent(gap -> call.addTo(callers, " (" + holder + " " + gap + ")"));
         }
       }
     }
-    Map<String, Set<String>> callers = new TreeMap<>();
     unlocked.forEach(
         (entry, walk) -> {
-          if (!reachedUnderLock.contains(withoutBridge(entry)) || has(entry, CALLED_BY_SPRING)) {
-            walk.found.forEach(
-                it ->
-                    callers
-                        .computeIfAbsent(it.getKey(), any -> new TreeSet<>())
-                        .add(it.getValue()));
+          if (!reachedUnderLock.contains(withoutBridge(entry))
+              || hasAnnotation(entry, CALLED_BY_SPRING)) {
+            walk.found.forEach(call -> call.addTo(callers, ""));
           }
         });
     return callers;
   }
 
   private Executable withoutBridge(Executable member) {
-    return member instanceof Method method ? LockedMethods.ofClass(method, type) : member;
-  }
-
-  private static boolean has(Executable method, String annotation) {
-    return MergedAnnotations.from(method, SearchStrategy.TYPE_HIERARCHY).stream()
-        .anyMatch(one -> one.getType().getName().matches(annotation));
+    return member instanceof Method method ? LockedAnnotations.ofClass(method, type) : member;
   }
 
   /** Returns whether other code is likely to call the method on the bean itself. */
@@ -128,19 +150,19 @@ final class SelfCalls {
       return false;
     }
     if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC)) != 0) {
-      return has(method, CALLBACK);
+      return hasAnnotation(method, CALLBACK);
     }
     // A superclass may offer a protected helper that this subclass does not use.
     return owner == type
         || !Modifier.isProtected(method.getModifiers())
-        || has(method, CALLED_BY_SPRING)
+        || hasAnnotation(method, CALLED_BY_SPRING)
         || membersOf(owner.getSuperclass()).containsKey(signatureOf(method));
   }
 
   /** The code that one method reaches, and its calls of locked methods, each with the caller. */
   private final class Walk {
     private final Set<Code> visited = new HashSet<>();
-    private final Set<Map.Entry<String, String>> found = new HashSet<>();
+    private final List<SelfCall> found = new ArrayList<>();
     private boolean usesLock;
 
     void visit(Code code, String previousCaller) {
@@ -166,17 +188,17 @@ final class SelfCalls {
           || (owner.isAnonymousClass() && !call.isVirtual())
           || call.owner().endsWith("$DefaultImpls")) {
         Executable called = resolve(owner, call);
-        LockedMethod target =
+        LockedDeclaration target =
             call.beanSlots().get(0)
                     && called instanceof Method method
                     // A method that is called with super may be locked only in its override.
-                    && (call.isVirtual() || LockedMethods.annotationOf(method) != null)
-                ? locked.get(LockedMethods.ofClass(method, type))
+                    && (call.isVirtual() || LockedAnnotations.annotationOf(method) != null)
+                ? locked.get(LockedAnnotations.ofClass(method, type))
                 : null;
         if (target == null) {
           visit(new Code(called, call.beanSlots()), caller);
         } else if (!caller.isEmpty()) {
-          found.add(Map.entry(target.name(), caller));
+          found.add(new SelfCall(target, caller));
         }
       }
     }
@@ -207,7 +229,7 @@ final class SelfCalls {
     }
     if (caller.isEmpty()
         && (modifiers & (Modifier.PRIVATE | Modifier.FINAL)) != 0
-        && !has(method, CALLBACK)) {
+        && !hasAnnotation(method, CALLBACK)) {
       return ""; // The proxy does not forward such a method, so this is still the proxy.
     }
     String name = owner.getSimpleName() + "." + SourceSignature.declaredName(named) + "()";

@@ -2,39 +2,34 @@
 package io.monolock.spring.aop;
 
 import io.monolock.spring.Locked;
-import java.lang.reflect.Method;
-import java.util.Set;
+import io.monolock.spring.aop.signature.LockedAnnotations;
+import io.monolock.spring.checks.refusal.Refusal;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.aop.SpringProxy;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopProxyUtils;
-import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.boot.context.event.ApplicationReadyEvent;
 import org.springframework.context.ApplicationContext;
-import org.springframework.context.ApplicationEvent;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.context.event.ContextRefreshedEvent;
-import org.springframework.context.event.SmartApplicationListener;
 import org.springframework.util.ClassUtils;
 
 /**
- * Warns about singletons that have {@link Locked} methods but no locking proxy, whatever the cause.
- * It also checks parent and child contexts that lack the auto-configuration.
+ * Refuses singletons that have {@link Locked} methods but no locking proxy, whatever the cause. It
+ * also checks parent and child contexts that lack the auto-configuration.
  */
-final class UnproxiedBeans implements BeanPostProcessor, SmartApplicationListener {
-
-  static final String BEAN_NAME = "monolockUnproxiedBeans";
-
-  private static final Logger LOG = LoggerFactory.getLogger(UnproxiedBeans.class);
+final class UnproxiedBeans {
 
   /** Recorded at creation, because a later post-processor may hide the proxy in a decorator. */
-  private final Set<String> proxied = ConcurrentHashMap.newKeySet();
+  private final Map<String, Boolean> createdWithProxy = new ConcurrentHashMap<>();
 
-  private final Set<String> reported = ConcurrentHashMap.newKeySet();
+  static boolean isLockingProxy(Object bean) {
+    return bean instanceof Advised proxy
+        && Stream.of(proxy.getAdvisors()).anyMatch(DeclarationSource.class::isInstance);
+  }
 
   /** Returns whether an object is a locking proxy, or a proxy that may hide one. */
   static boolean mayLock(Object bean) {
@@ -42,88 +37,62 @@ final class UnproxiedBeans implements BeanPostProcessor, SmartApplicationListene
       return bean instanceof SpringProxy;
     }
     Object target = AopProxyUtils.getSingletonTarget(bean);
-    return Stream.of(proxy.getAdvisors()).anyMatch(LockedAdvisor.class::isInstance)
+    return isLockingProxy(bean)
         || (target == null ? !proxy.getTargetSource().isStatic() : mayLock(target));
   }
 
-  /** Follows the proxy creator. */
-  @Override
-  public int getOrder() {
-    return HIGHEST_PRECEDENCE + 1;
+  void onCreated(Object bean, String name) {
+    createdWithProxy.merge(name, mayLock(bean), Boolean::logicalOr);
   }
 
-  @Override
-  public Object postProcessAfterInitialization(Object bean, String name) {
-    if (mayLock(bean)) {
-      proxied.add(name);
-    }
-    return bean;
-  }
-
-  @Override
-  public boolean supportsEventType(Class<? extends ApplicationEvent> type) {
-    return type == ContextRefreshedEvent.class || type == ApplicationReadyEvent.class;
-  }
-
-  @Override
-  public void onApplicationEvent(ApplicationEvent event) {
-    ApplicationContext context =
-        event instanceof ApplicationReadyEvent ready
-            ? ready.getApplicationContext()
-            : ((ContextRefreshedEvent) event).getApplicationContext();
-    while (context instanceof ConfigurableApplicationContext next && next.isActive()) {
-      ConfigurableListableBeanFactory beans = next.getBeanFactory();
-      Object responsible = beans.getSingleton(BEAN_NAME);
-      if (responsible != null && responsible != this) {
-        return;
+  /** Checks a context and its ancestors, up to the first that has other checks than the owner. */
+  @SuppressWarnings("ReferenceEquality")
+  List<Refusal> in(ApplicationContext first, Object owner) {
+    List<Refusal> refusals = new ArrayList<>();
+    for (ApplicationContext each = first;
+        each instanceof ConfigurableApplicationContext context && context.isActive();
+        each = context.getParent()) {
+      ConfigurableListableBeanFactory beans = context.getBeanFactory();
+      Object responsible = beans.getSingleton(StartupChecks.BEAN_NAME);
+      if (responsible != null && responsible != owner) {
+        break;
       }
+      Map<String, Boolean> created = responsible == null ? Map.of() : createdWithProxy;
       for (String name : beans.getSingletonNames()) {
-        if (responsible == null || !proxied.contains(name)) {
-          check(beans, name);
+        Boolean proxied = created.get(name);
+        if (proxied == null ? !TestDoubles.mayBeOverride(beans, name) : !proxied) {
+          refusals.addAll(check(beans, name));
         }
       }
-      context = next.getParent();
     }
+    return refusals;
   }
 
-  private void check(ConfigurableListableBeanFactory beans, String name) {
+  private static List<Refusal> check(ConfigurableListableBeanFactory beans, String name) {
     Object bean = beans.getSingleton(name);
     if (bean == null || mayLock(bean)) {
-      return;
+      return List.of();
     }
     Class<?> type = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
-    for (Method method : LockedMethods.annotationsIn(type).keySet()) {
-      String methodName = LockedMethod.nameOf(method, type);
-      if (!isMock(bean) && reported.add(methodName)) {
-        LOG.warn(
-            "{}: calls run without the lock, because bean '{}' has no locking proxy. {}",
-            methodName,
-            name,
-            remedy(beans, name));
-      }
-    }
+    return LockedAnnotations.annotationsIn(type).keySet().stream()
+        .filter(method -> !TestDoubles.isMock(bean))
+        .map(
+            method ->
+                new Refusal(
+                    "%s: calls would run without the lock, because bean '%s' has no locking proxy."
+                        .formatted(LockedAnnotations.nameOf(method, type), name),
+                    fix(beans, name)))
+        .toList();
   }
 
-  private static String remedy(ConfigurableListableBeanFactory beans, String name) {
-    if (!beans.containsSingleton(BEAN_NAME)) {
-      return "Enable auto-configuration in its application context.";
+  private static String fix(ConfigurableListableBeanFactory beans, String name) {
+    if (!beans.containsSingleton(StartupChecks.BEAN_NAME)) {
+      return "Enable auto-configuration in the application context of the bean.";
     }
     if (!beans.containsBeanDefinition(name)) {
-      return "Declare it with @Bean or registerBean instead of registerSingleton.";
+      return "Declare the bean with @Bean or registerBean instead of registerSingleton.";
     }
     return "If a post-processor depends on the bean, inject it there with @Lazy or ObjectProvider."
         + " If the bean is itself an aspect or a post-processor, move the method to another bean.";
-  }
-
-  /** Recognizes a {@code @MockitoBean}, which is a registered singleton of the mocked class. */
-  private static boolean isMock(Object bean) {
-    try {
-      Method details =
-          ClassUtils.forName("org.mockito.Mockito", null).getMethod("mockingDetails", Object.class);
-      return Boolean.TRUE.equals(
-          details.getReturnType().getMethod("isMock").invoke(details.invoke(null, bean)));
-    } catch (ReflectiveOperationException | LinkageError withoutMockito) {
-      return false;
-    }
   }
 }

@@ -3,25 +3,24 @@ package io.monolock.spring.aop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.blocking.BlockingLock;
 import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
 import jakarta.annotation.PostConstruct;
 import jakarta.annotation.PreDestroy;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.InitializingBean;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
+import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 
 /** The container calls these methods without the proxy, so they must not run as if locked. */
-@ExtendWith(OutputCaptureExtension.class)
 class ContainerCallbacksTest {
 
   private final ApplicationContextRunner runner =
@@ -103,6 +102,7 @@ class ContainerCallbacksTest {
       classes = {
         Initialized.class,
         Inherited.class,
+        Reactive.class,
         Destroyed.class,
         Initializing.class,
         Disposable.class,
@@ -110,7 +110,7 @@ class ContainerCallbacksTest {
         NamedInitMethod.class,
         InferredDestroyMethod.class
       })
-  void plainCallbackFailsAtStartupBeforeItRuns(Class<?> type) {
+  void callbackFailsAtStartupBeforeItRuns(Class<?> type) {
     runner
         .withUserConfiguration(type)
         .run(
@@ -130,9 +130,35 @@ class ContainerCallbacksTest {
   }
 
   @Test
-  void reactiveCallbackIsReported(CapturedOutput output) {
-    runner.withBean(Reactive.class).run(context -> assertThat(context).hasNotFailed());
+  void lazyBeanIsRefusedBeforeItIsCreated() {
+    assertThat(
+            Startups.refusals(
+                runner.withBean(
+                    Initialized.class, Initialized::new, bean -> bean.setLazyInit(true))))
+        .contains("migrate()", "without the proxy");
+  }
 
-    assertThat(output).contains("Reactive.load(): Spring calls this");
+  static class Migrations {
+    @Locked(key = "a")
+    boolean migrate() {
+      return BlockingLock.current().isPresent();
+    }
+  }
+
+  static class Delegating {
+    @Autowired Migrations migrations;
+    boolean wasLocked;
+
+    @PostConstruct
+    void initialize() {
+      wasLocked = migrations.migrate();
+    }
+  }
+
+  @Test
+  void callbackMayCallAnotherBean() {
+    runner
+        .withUserConfiguration(Migrations.class, Delegating.class)
+        .run(context -> assertThat(context.getBean(Delegating.class).wasLocked).isTrue());
   }
 }

@@ -93,7 +93,8 @@ class LockedProxiesTest {
         Proxy.newProxyInstance(
             Seats.class.getClassLoader(),
             new Class<?>[] {Seats.class},
-            (proxy, method, arguments) -> Mono.just("sold"));
+            (proxy, method, arguments) ->
+                method.getName().equals("hashCode") ? 0 : Mono.just("sold"));
   }
 
   @Test

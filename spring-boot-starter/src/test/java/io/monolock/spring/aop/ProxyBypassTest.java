@@ -6,22 +6,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.blocking.BlockingLock;
 import io.monolock.spring.Locked;
 import jakarta.annotation.PostConstruct;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.aspectj.lang.annotation.Aspect;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.mockito.Mockito;
 import org.springframework.aop.framework.autoproxy.DefaultAdvisorAutoProxyCreator;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.ApplicationListener;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Scope;
 import org.springframework.context.annotation.ScopedProxyMode;
 import org.springframework.context.event.ContextRefreshedEvent;
@@ -32,16 +33,10 @@ import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.config.ScheduledTaskHolder;
 
 /** Beans that Spring would call without their proxy. */
-@ExtendWith(OutputCaptureExtension.class)
 class ProxyBypassTest {
 
-  private static final String WARNING = "without the lock";
-
   private final ApplicationContextRunner runner =
-      Runners.withLockedSupport()
-          .withPropertyValues("monolock.store=memory")
-          .withAllowCircularReferences(true)
-          .withUserConfiguration(Scheduling.class);
+      Startups.runner().withAllowCircularReferences(true).withUserConfiguration(Scheduling.class);
 
   @EnableScheduling
   static class Scheduling {}
@@ -179,7 +174,7 @@ class ProxyBypassTest {
 
   @ParameterizedTest
   @ValueSource(classes = {SelfInjected.class, InCycle.class, WithPrivateInitializer.class})
-  void jobInCircularDependencyRunsUnderLock(Class<?> job, CapturedOutput log) {
+  void jobInCircularDependencyRunsUnderLock(Class<?> job) {
     runner
         .withBean(job)
         .withBean(Mailer.class)
@@ -191,7 +186,6 @@ class ProxyBypassTest {
                   .forEach(task -> task.getTask().getRunnable().run());
               assertThat(context.getBean(Job.class).runs()).containsExactly(true);
             });
-    assertThat(log).doesNotContain(WARNING);
   }
 
   @Test
@@ -218,22 +212,20 @@ class ProxyBypassTest {
 
   @ParameterizedTest
   @ValueSource(classes = {WithPrivateJob.class, WithFinalJob.class, JobOutsideInterface.class})
-  void cycleIsReportedIfProxyCannotRunAllJobs(Class<?> job, CapturedOutput log) {
-    assertWarns(
+  void cycleIsRefusedIfProxyCannotRunAllJobs(Class<?> job) {
+    assertRefused(
         runner.withPropertyValues("spring.aop.proxy-target-class=false").withBean(job),
-        log,
         "Break the cycle");
   }
 
   @Test
-  void cycleRequiredByPostProcessorIsReported(CapturedOutput log) {
-    assertWarns(
-        runner.withBean(SelfInjected.class).withBean(NeedsJob.class), log, "Break the cycle");
+  void cycleRequiredByPostProcessorIsRefused() {
+    assertRefused(runner.withBean(SelfInjected.class).withBean(NeedsJob.class), "Break the cycle");
   }
 
   @Test
-  void cycleWithSecondProxyCreatorIsReported(CapturedOutput log) {
-    assertWarns(
+  void cycleWithSecondProxyCreatorIsRefused() {
+    assertRefused(
         runner
             .withBean(SelfInjected.class)
             .withBean(
@@ -243,46 +235,123 @@ class ProxyBypassTest {
                   creator.setProxyTargetClass(true);
                   return creator;
                 }),
-        log,
         "Break the cycle");
   }
 
   @Test
-  void beanCreatedBeforeProxyCreatorIsReported(CapturedOutput log) {
-    assertWarns(runner.withBean(Job.class).withBean(NeedsJobEarly.class), log, "ObjectProvider");
+  void beanCreatedBeforeProxyCreatorIsRefused() {
+    assertRefused(runner.withBean(Job.class).withBean(NeedsJobEarly.class), "ObjectProvider");
   }
 
   @Test
-  void implementationInheritedFromOutsideInterfaceIsReported(CapturedOutput log) {
-    assertWarns(runner.withBean(InheritingSender.class), log, "Override it");
+  void implementationInheritedFromOutsideInterfaceIsRefused() {
+    assertRefused(runner.withBean(InheritingSender.class), "Override the method");
   }
 
   @Test
-  void aspectIsReported(CapturedOutput log) {
-    assertWarns(runner.withBean(AspectJob.class), log, "move the method");
+  void aspectIsRefused() {
+    assertRefused(runner.withBean(AspectJob.class), "move the method");
   }
 
   @Test
-  void registeredSingletonIsReported(CapturedOutput log) {
-    assertWarns(withSingleton(new Job()), log, "registerSingleton");
+  void registeredSingletonIsRefused() {
+    assertRefused(withSingleton(new Job()), "registerSingleton");
   }
 
   @Test
-  void beanOfParentContextWithoutAutoConfigurationIsReported(CapturedOutput log) {
+  void beanOfParentContextWithoutAutoConfigurationIsRefused() {
     new ApplicationContextRunner()
         .withBean(Job.class)
-        .run(parent -> assertWarns(runner.withParent(parent), log, "Enable auto-configuration"));
+        .run(parent -> assertRefused(runner.withParent(parent), "Enable auto-configuration"));
   }
 
   @Test
-  void proxiedBeansAndMocksAreNotReported(CapturedOutput log) {
+  void proxiedBeansAndMocksStart() {
     Stream.of(
             runner.withBean(Job.class).withBean(NeedsJob.class),
             runner.withBean(Job.class).withBean(Decorator.class),
             runner.withUserConfiguration(ScopedJob.class),
             withSingleton(Mockito.mock(Job.class)))
         .forEach(application -> application.run(context -> assertThat(context).hasNotFailed()));
-    assertThat(log).doesNotContain(WARNING);
+  }
+
+  @Test
+  void childContextWithoutAutoConfigurationIsRefused() {
+    runner.run(
+        parent ->
+            assertRefused(
+                new ApplicationContextRunner().withParent(parent).withBean(Job.class),
+                "Enable auto-configuration"));
+  }
+
+  static class LazyCycle extends Job {
+    @Autowired @Lazy LazyCycle self;
+
+    @Scheduled(initialDelayString = "1d")
+    final void clean() {}
+  }
+
+  record NeedsJobLater(ObjectProvider<Job> job) implements BeanPostProcessor, Ordered {
+    @Override
+    public int getOrder() {
+      return 0;
+    }
+  }
+
+  @Test
+  void jobRunsUnderLockOnceTheAdviceIsFollowed() {
+    Stream.of(
+            runner.withBean(LazyCycle.class),
+            runner.withBean(Job.class).withBean(NeedsJobLater.class),
+            runner.withBean(Job.class))
+        .forEach(
+            application ->
+                application.run(
+                    context -> {
+                      context
+                          .getBean(ScheduledTaskHolder.class)
+                          .getScheduledTasks()
+                          .forEach(task -> task.getTask().getRunnable().run());
+                      assertThat(context.getBean(Job.class).runs()).containsExactly(true);
+                    }));
+  }
+
+  static class OverridingSender extends Base implements Sender {
+    @Override
+    public void send() {
+      assertThat(BlockingLock.current()).isPresent();
+    }
+  }
+
+  @Test
+  void overrideOfInheritedImplementationIsLocked() {
+    runner.withBean(OverridingSender.class).run(context -> context.getBean(Sender.class).send());
+  }
+
+  @EventListener(ContextRefreshedEvent.class)
+  @Retention(RetentionPolicy.RUNTIME)
+  @interface RefreshListener {}
+
+  static class ComposedListener extends Recorder {
+    @Autowired ComposedListener self;
+
+    @RefreshListener
+    @Locked(key = "job")
+    void onRefresh() {
+      recordRun();
+    }
+
+    @Scheduled(initialDelayString = "1d")
+    final void clean() {}
+  }
+
+  @Test
+  void composedEventListenerInCycleRunsUnderLock() {
+    runner
+        .withBean(ComposedListener.class)
+        .run(
+            context ->
+                assertThat(context.getBean(ComposedListener.class).runs()).containsExactly(true));
   }
 
   private ApplicationContextRunner withSingleton(Job job) {
@@ -290,12 +359,9 @@ class ProxyBypassTest {
         context -> context.getBeanFactory().registerSingleton("job", job));
   }
 
-  private static void assertWarns(
-      ApplicationContextRunner application, CapturedOutput log, String remedy) {
-    // A second event must not repeat the warning.
-    application.run(
-        context ->
-            context.publishEvent(new ContextRefreshedEvent(context.getSourceApplicationContext())));
-    assertThat(log).containsOnlyOnce(WARNING).contains(".send()", remedy);
+  private static void assertRefused(ApplicationContextRunner application, String fix) {
+    assertThat(Startups.refusals(application))
+        .containsOnlyOnce("without the lock")
+        .contains(".send()", fix);
   }
 }

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.aop.framework.AopContext;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -27,13 +28,12 @@ import org.springframework.core.convert.converter.Converter;
 import org.springframework.scheduling.annotation.Scheduled;
 import reactor.core.publisher.Mono;
 
-/** The warning about a locked method that its own bean calls on {@code this}. */
+/** The refusal of a locked method that its own bean calls on {@code this}. */
 @ExtendWith(OutputCaptureExtension.class)
 @SuppressWarnings("unused") // The beans are only read.
 class SelfCallsTest {
 
-  private final ApplicationContextRunner runner =
-      Runners.withLockedSupport().withPropertyValues("monolock.store=memory");
+  private final ApplicationContextRunner runner = Startups.runner();
 
   public static class Job {
     public void trigger() {
@@ -45,9 +45,157 @@ class SelfCallsTest {
   }
 
   @Test
-  void warningNamesMethodCallerAndFix(CapturedOutput output) {
-    assertThat(SelfCallWarnings.of(Job.class, output)).containsExactly("run: Job.trigger()");
-    assertThat(output.getAll()).contains("without the lock", "another bean");
+  void refusalNamesMethodCallerAndFix(CapturedOutput output) {
+    assertThat(Startups.selfCalls(Job.class, output)).containsExactly("run: Job.trigger()");
+    assertThat(Startups.refusals(runner.withBean(Job.class)))
+        .contains("without the lock", "another bean", "helper without @Locked");
+  }
+
+  static class Stock {
+    @Locked(keys = "'item:' + #p0")
+    public String reserve(int item) {
+      return BlockingLock.current().orElseThrow().reactive().keys().toString();
+    }
+  }
+
+  static class WithOtherBean {
+    @Autowired Stock stock;
+
+    @Locked(keys = "'order:' + #p0")
+    public String accept(int order) {
+      return stock.reserve(7);
+    }
+  }
+
+  static class WithHelper {
+    public String preview() {
+      return body();
+    }
+
+    @Locked(key = "k")
+    public String run() {
+      return body();
+    }
+
+    private String body() {
+      return "done";
+    }
+  }
+
+  @Test
+  void bothFixesStart() {
+    runner
+        .withUserConfiguration(Stock.class, WithOtherBean.class, WithHelper.class)
+        .run(
+            context -> {
+              assertThat(context.getBean(WithOtherBean.class).accept(1)).isEqualTo("[item:7]");
+              assertThat(context.getBean(WithHelper.class).preview()).isEqualTo("done");
+            });
+  }
+
+  static class OtherLocks {
+    @Locked(keys = "'order:' + #p0")
+    void order(int id) {
+      item(id);
+      literal();
+      helper();
+      twoKeys(id);
+    }
+
+    public void helper() {
+      inHelper();
+    }
+
+    @Locked(keys = "#p0 + ':draft'")
+    void draft(int id) {
+      published(id);
+    }
+
+    @Locked(key = "k", shared = true)
+    void read() {
+      write();
+    }
+
+    @Locked(key = "k", permits = 3)
+    void limited() {
+      write();
+    }
+
+    @Locked(keys = "'item:' + #p0")
+    void item(int id) {}
+
+    @Locked(key = "${unset:report}")
+    void literal() {}
+
+    @Locked(key = "report:#{1 + 1}")
+    void inHelper() {}
+
+    @Locked(keys = "{'order:' + #p0, 'item:' + #p0}")
+    void twoKeys(int id) {}
+
+    @Locked(keys = "#p0 + ':published'")
+    void published(int id) {}
+
+    @Locked(key = "k")
+    void write() {}
+  }
+
+  @Test
+  void callUnderAnotherLockIsRefused(CapturedOutput output) {
+    assertThat(Startups.selfCalls(OtherLocks.class, output))
+        .containsExactlyInAnyOrder(
+            "item: OtherLocks.order() (order locks another key)",
+            "literal: OtherLocks.order() (order locks another key)",
+            "inHelper: OtherLocks.helper() (order locks another key)",
+            "twoKeys: OtherLocks.order() (order locks another key)",
+            "published: OtherLocks.draft() (draft locks another key)",
+            "write: OtherLocks.limited() (limited takes only a permit) or OtherLocks.read() (read takes only a shared lock)");
+  }
+
+  static class MaybeSameLock {
+    @Locked(keys = "'item:' + 7")
+    void constant() {
+      item(7);
+      literal();
+      unknown("item:7");
+      read(7);
+    }
+
+    @Locked(keys = {"'order:' + #p0", "'it' + #p1"})
+    void twoKeys(int order, String rest) {
+      item(7);
+    }
+
+    @Locked(keys = "#p0")
+    void unknown(String key) {
+      item(7);
+    }
+
+    @Locked(key = "#{'item'}:7")
+    void beanExpression() {
+      literal();
+    }
+
+    @Locked(key = "item:7", permits = 3, weight = 3)
+    void allPermits() {
+      literal();
+    }
+
+    @Locked(key = "item:7", shared = true)
+    void reader() {
+      read(7);
+    }
+
+    @Locked(keys = "'item:' + #p0", shared = true)
+    void read(int id) {}
+
+    @Locked(keys = "'item:' + #p0")
+    void item(int id) {
+      item(id - 1);
+    }
+
+    @Locked(key = "${unset:item}:7")
+    void literal() {}
   }
 
   static class Routes {
@@ -127,7 +275,7 @@ class SelfCallsTest {
 
   @Test
   void indirectCallsAreFound(CapturedOutput output) {
-    assertThat(SelfCallWarnings.of(Routes.class, output))
+    assertThat(Startups.selfCalls(Routes.class, output))
         .containsExactlyInAnyOrder(
             "registered: the constructor of Routes",
             "initial: Routes.init()",
@@ -177,7 +325,7 @@ class SelfCallsTest {
 
   @Test
   void inheritedAndTemplateMethodsAreFound(CapturedOutput output) {
-    assertThat(SelfCallWarnings.of(Concrete.class, output))
+    assertThat(Startups.selfCalls(Concrete.class, output))
         .containsExactlyInAnyOrder(
             "process: Template.execute()",
             "fetch: Polling.poll()",
@@ -210,7 +358,7 @@ class SelfCallsTest {
 
   @Test
   void inheritedHooksOfFinalAndLibraryMethodsAreFound(CapturedOutput output) {
-    assertThat(SelfCallWarnings.of(Worker.class, output))
+    assertThat(Startups.selfCalls(Worker.class, output))
         .containsExactly("work: Steps.initialValue() or Steps.step()");
   }
 
@@ -320,7 +468,7 @@ class SelfCallsTest {
     }
 
     @Override
-    @Locked(key = "inner")
+    @Locked(key = "k")
     public void inner() {}
   }
 
@@ -364,14 +512,15 @@ class SelfCallsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(classes = {OtherReceivers.class, OnlyUnderLock.class, Generic.class})
-  void correctBeanGetsNoWarning(Class<?> bean, CapturedOutput output) {
-    assertThat(SelfCallWarnings.of(bean, output)).isEmpty();
+  @ValueSource(
+      classes = {OtherReceivers.class, OnlyUnderLock.class, MaybeSameLock.class, Generic.class})
+  void correctBeanStarts(Class<?> bean, CapturedOutput output) {
+    assertThat(Startups.selfCalls(bean, output)).isEmpty();
   }
 
   @Test
   void overriddenMethodCountsOnlyWhereItIsCalledWithSuper(CapturedOutput output) {
-    assertThat(SelfCallWarnings.of(LockedTemplate.class, output))
+    assertThat(Startups.selfCalls(LockedTemplate.class, output))
         .containsExactly("process: Template.execute()");
   }
 
@@ -387,15 +536,15 @@ class SelfCallsTest {
   }
 
   @Test
-  void finalMethodRunsOnProxyAndGetsNoWarning(CapturedOutput output) {
-    assertThat(SelfCallWarnings.of(FinalTemplate.class, output)).isEmpty();
+  void finalMethodRunsOnProxyAndStarts(CapturedOutput output) {
+    assertThat(Startups.selfCalls(FinalTemplate.class, output)).isEmpty();
     runner
         .withBean(FinalTemplate.class)
         .run(context -> assertThat(context.getBean(FinalTemplate.class).execute()).contains("[k]"));
   }
 
   @Test
-  void classWithoutBytecodeStartsWithoutWarning(CapturedOutput output) throws Exception {
+  void classWithoutBytecodeStarts() throws Exception {
     ClassLoader loader =
         new OverridingClassLoader(getClass().getClassLoader()) {
           @Override
@@ -413,7 +562,5 @@ class SelfCallsTest {
         .withClassLoader(loader)
         .withBean(loader.loadClass(Job.class.getName()))
         .run(context -> assertThat(context).hasNotFailed());
-
-    assertThat(output.getAll()).doesNotContain("Job.trigger");
   }
 }

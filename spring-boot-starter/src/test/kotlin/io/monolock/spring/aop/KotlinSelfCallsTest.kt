@@ -20,7 +20,7 @@ import org.springframework.boot.test.system.CapturedOutput
 import org.springframework.boot.test.system.OutputCaptureExtension
 import reactor.core.publisher.Mono
 
-/** The warning about calls on `this`, for the code that Kotlin generates. */
+/** The refusal of calls on `this`, for the code that Kotlin generates. */
 @ExtendWith(OutputCaptureExtension::class)
 class KotlinSelfCallsTest {
   @JvmInline
@@ -95,7 +95,7 @@ class KotlinSelfCallsTest {
 
   @Test
   fun callsInSuspendFunctionsAndLambdasAreFound(output: CapturedOutput) {
-    assertThat(SelfCallWarnings.of(Jobs::class.java, output))
+    assertThat(Startups.selfCalls(Jobs::class.java, output))
       .containsExactlyInAnyOrder(
         "afterSuspension: Jobs.suspending()",
         "withSuspendingArgument: Jobs.suspending()",
@@ -107,6 +107,23 @@ class KotlinSelfCallsTest {
         "inFlow: Jobs.flowing()",
         "withDefault: Jobs.defaults()",
       )
+  }
+
+  open class Orders {
+    @Locked(keys = ["'order:' + #id"])
+    open suspend fun accept(id: Long) {
+      delay(1)
+      reserve(id)
+    }
+
+    @Locked(keys = ["'item:' + #id"])
+    open suspend fun reserve(id: Long) = delay(id)
+  }
+
+  @Test
+  fun callUnderAnotherKeyIsFound(output: CapturedOutput) {
+    assertThat(Startups.selfCalls(Orders::class.java, output))
+      .containsExactly("reserve: Orders.accept() (accept locks another key)")
   }
 
   interface Handler<T> {
@@ -134,7 +151,7 @@ class KotlinSelfCallsTest {
       delay(1)
     }
 
-    @Locked(key = "pay")
+    @Locked(key = "k")
     open suspend fun pay(amount: Long = 1) {
       delay(amount)
       delay(amount)
@@ -156,7 +173,7 @@ class KotlinSelfCallsTest {
   }
 
   @Test
-  fun bridgesStubsAndOtherReceiversGetNoWarning(output: CapturedOutput) {
-    assertThat(SelfCallWarnings.of(Correct::class.java, output)).isEmpty()
+  fun bridgesStubsAndOtherReceiversStart(output: CapturedOutput) {
+    assertThat(Startups.selfCalls(Correct::class.java, output)).isEmpty()
   }
 }

@@ -309,16 +309,17 @@ class GenericOverrideTest(
   }
 
   @Test
-  fun finalOverrideWarnsOnlyIfCallersCanReachIt() {
+  fun finalOverrideIsRefusedOnlyIfCallersCanReachIt() {
     withBean<LockedCase<OrderId, String>>(FinalOverride::class.java, classProxy = false) {
       assertLocks("a") { it.execute(OrderId("a")) }
     }
-    runner(FinalOverride::class.java, classProxy = true).run { assertThat(it).hasNotFailed() }
-    assertThat(output.all).contains("FinalOverride.execute(", "overridable", WARNING)
+    runner(FinalOverride::class.java, classProxy = true).run {
+      assertThat(it.startupFailure).hasMessageContainingAll("FinalOverride.execute(", "overridable")
+    }
   }
 
   @Test
-  fun unreadableClassFileWarns() {
+  fun unreadableClassFileIsRefused() {
     val loader =
       object : OverridingClassLoader(javaClass.classLoader) {
         override fun isEligibleForOverriding(name: String) =
@@ -329,8 +330,9 @@ class GenericOverrideTest(
       }
     runner(loader.loadClass(ValueHeir::class.java.name), classProxy = true)
       .withClassLoader(loader)
-      .run { assertThat(it).hasNotFailed() }
-    assertThat(output.all).contains("ValueHeir.execute(", "use withLock", WARNING)
+      .run {
+        assertThat(it.startupFailure).hasMessageContainingAll("ValueHeir.execute(", "use withLock")
+      }
   }
 
   /** Every fixture returns the key that it expects. */

@@ -10,17 +10,13 @@ import kotlinx.coroutines.launch
 import kotlinx.coroutines.yield
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
-import org.junit.jupiter.api.extension.ExtendWith
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.ValueSource
-import org.springframework.boot.test.system.CapturedOutput
-import org.springframework.boot.test.system.OutputCaptureExtension
 import org.springframework.context.annotation.EnableAspectJAutoProxy
 import org.springframework.stereotype.Component
 import reactor.core.publisher.Mono
 
 /** Use cases whose generic declaration hides that they suspend or return lazy work. */
-@ExtendWith(OutputCaptureExtension::class)
 class UseCaseShapesTest {
   @JvmInline
   value class Id(
@@ -112,14 +108,13 @@ class UseCaseShapesTest {
   }
 
   @Test
-  fun lazyResultBehindGenericInterfaceIsReported(output: CapturedOutput) {
+  fun lazyResultBehindGenericInterfaceIsRefused() {
     contextRunner(classProxy = false)
       .withBean(Rows::class.java)
       .withBean(Wrapped::class.java)
-      .run { assertThat(it).hasNotFailed() }
-
-    assertThat(output.all.lines().filter { "without the lock" in it })
-      .anyMatch { "Rows.execute(" in it }
-      .anyMatch { "Wrapped.execute(" in it }
+      .run {
+        assertThat(it.startupFailure)
+          .hasMessageContainingAll("Rows.execute(", "Wrapped.execute(", "without the lock")
+      }
   }
 }

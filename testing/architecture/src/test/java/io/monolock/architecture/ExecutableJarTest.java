@@ -63,7 +63,6 @@ class ExecutableJarTest {
     assertLockSurvivesRedisRestart(42);
     for (PaymentService service : List.of(first, second)) {
       assertEveryThreadFindsResources(service);
-      assertThat(service.log()).containsOnlyOnce("Orders.export(): the body of the ResponseEntity");
     }
     assertPaymentFinishesAfterSigterm(43);
     awaitFurtherRunsOfJob();

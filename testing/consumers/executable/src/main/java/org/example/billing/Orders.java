@@ -2,12 +2,9 @@
 package org.example.billing;
 
 import io.monolock.spring.Locked;
-import org.springframework.http.ResponseEntity;
-import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
-import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 @RestController
@@ -29,12 +26,5 @@ class Orders {
   @Locked(keys = "'order:' + #id", waitAtMost = "200ms")
   Mono<String> quote(@PathVariable long id) {
     return Mono.just("quote " + id);
-  }
-
-  /** Unsafe on purpose: the starter must warn about it. */
-  @GetMapping("/orders")
-  @Locked(key = "export")
-  Mono<ResponseEntity<Flux<String>>> export() {
-    return Mono.just(ResponseEntity.ok(Flux.just("orders")));
   }
 }

@@ -6,21 +6,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.aop.LockedAutoConfiguration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
-import org.springframework.boot.test.system.CapturedOutput;
-import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.kafka.annotation.KafkaHandler;
 import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.annotation.RetryableTopic;
+import org.springframework.kafka.core.DefaultKafkaProducerFactory;
+import org.springframework.kafka.core.KafkaTemplate;
+import org.springframework.kafka.retrytopic.RetryTopicConfiguration;
+import org.springframework.kafka.retrytopic.RetryTopicConfigurationBuilder;
 import org.springframework.scheduling.annotation.Async;
 import reactor.core.publisher.Mono;
 
-/** The starter warns about the listeners that the recipe rules out. No container runs. */
-@ExtendWith(OutputCaptureExtension.class)
+/** The starter refuses the listeners that the recipe rules out. No container runs. */
 class AsynchronousListenerTest {
 
   static class Listeners {
@@ -39,6 +40,7 @@ class AsynchronousListenerTest {
 
     @Locked(key = "a")
     @KafkaListener(topics = "orders")
+    @RetryableTopic // It never sees the failure of a void method on another thread.
     @Async
     void async(String order) {}
 
@@ -72,17 +74,34 @@ class AsynchronousListenerTest {
     }
   }
 
-  @Test
-  void onlyAsynchronousListenersAreReported(CapturedOutput output) {
-    new ApplicationContextRunner()
-        .withPropertyValues("monolock.store=memory")
-        .withConfiguration(
-            AutoConfigurations.of(MonolockAutoConfiguration.class, LockedAutoConfiguration.class))
-        .withUserConfiguration(Listeners.class, Handlers.class)
-        .run(context -> assertThat(context).hasNotFailed());
+  private final ApplicationContextRunner runner =
+      new ApplicationContextRunner()
+          .withPropertyValues("monolock.store=memory")
+          .withConfiguration(
+              AutoConfigurations.of(
+                  MonolockAutoConfiguration.class, LockedAutoConfiguration.class));
 
-    assertThat(output.getAll().lines().filter(line -> line.contains("async-listener")))
-        .map(line -> line.replaceFirst(".*\\.(\\w+)\\(\\w*\\):.*", "$1"))
-        .containsExactlyInAnyOrder("mono", "future", "async", "handler");
+  @Test
+  void onlyAsynchronousListenersAreRefused() {
+    runner
+        .withUserConfiguration(Listeners.class, Handlers.class)
+        .run(
+            context ->
+                assertThat(context.getStartupFailure().getMessage().lines())
+                    .allMatch(line -> line.contains("asynchronous Kafka listener"))
+                    .map(line -> line.replaceFirst(".*\\.(\\w+)\\(\\w*\\):.*", "$1"))
+                    .containsExactlyInAnyOrder("mono", "future", "async", "handler"));
+  }
+
+  @Test
+  void retryTopicsFromBeanAreAccepted() {
+    runner
+        .withUserConfiguration(Handlers.class)
+        .withBean(
+            RetryTopicConfiguration.class,
+            () ->
+                RetryTopicConfigurationBuilder.newInstance()
+                    .create(new KafkaTemplate<>(new DefaultKafkaProducerFactory<>(Map.of()))))
+        .run(context -> assertThat(context).hasNotFailed());
   }
 }

@@ -4,9 +4,17 @@ package io.monolock.spring.aop;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 
-/** Prevents or reports calls that reach a bean without its locking proxy. */
+/** Registers the checks. The configuration of the lock advice imports it. */
 @Configuration(proxyBeanMethods = false)
-final class ProxyBypassConfiguration {
+public final class ChecksConfiguration {
+
+  /** Created by Spring. */
+  ChecksConfiguration() {}
+
+  @Bean
+  static CallbackCheck monolockCallbackCheck() {
+    return new CallbackCheck();
+  }
 
   @Bean(EarlyProxies.BEAN_NAME)
   static EarlyProxies monolockEarlyProxies() {
@@ -18,8 +26,8 @@ final class ProxyBypassConfiguration {
     return new EarlyProxies.Last();
   }
 
-  @Bean(UnproxiedBeans.BEAN_NAME)
-  static UnproxiedBeans monolockUnproxiedBeans() {
-    return new UnproxiedBeans();
+  @Bean(StartupChecks.BEAN_NAME)
+  static StartupChecks monolockStartupChecks() {
+    return new StartupChecks();
   }
 }
