@@ -3,6 +3,8 @@ package io.monolock.spring.aop;
 
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.SkipObserver;
+import io.monolock.spring.checks.DeclarationSource;
+import io.monolock.spring.checks.LockedClass;
 import io.monolock.spring.transaction.Transactions;
 import java.lang.reflect.Method;
 import org.aopalliance.aop.Advice;

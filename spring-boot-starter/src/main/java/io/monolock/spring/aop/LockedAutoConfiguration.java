@@ -9,6 +9,8 @@ import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.SkipObserver;
 import io.monolock.spring.aop.keys.AttributeResolver;
 import io.monolock.spring.aop.keys.KeyExpressions;
+import io.monolock.spring.checks.ChecksConfiguration;
+import io.monolock.spring.checks.DeclarationSource;
 import io.monolock.spring.transaction.TransactionPostProcessor;
 import io.monolock.spring.transaction.Transactions;
 import org.jspecify.annotations.Nullable;

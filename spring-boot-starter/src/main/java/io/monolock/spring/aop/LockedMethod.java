@@ -10,6 +10,7 @@ import io.monolock.spring.aop.keys.KeyExpressions;
 import io.monolock.spring.aop.signature.KotlinBridge;
 import io.monolock.spring.aop.signature.LockedAnnotations;
 import io.monolock.spring.aop.signature.SourceSignature;
+import io.monolock.spring.checks.LockedDeclaration;
 import io.monolock.spring.transaction.LockRequest.Declaration;
 import java.lang.reflect.Method;
 import java.util.Arrays;

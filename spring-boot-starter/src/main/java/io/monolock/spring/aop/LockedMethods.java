@@ -11,6 +11,8 @@ import io.monolock.spring.Locked;
 import io.monolock.spring.aop.signature.DeclaredResult;
 import io.monolock.spring.aop.signature.DeferredResults;
 import io.monolock.spring.aop.signature.KotlinBridge;
+import io.monolock.spring.checks.LockedClass;
+import io.monolock.spring.checks.LockedDeclaration;
 import io.monolock.spring.checks.refusal.Refusal;
 import java.lang.reflect.Method;
 import java.util.LinkedHashMap;
