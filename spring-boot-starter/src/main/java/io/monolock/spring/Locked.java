@@ -53,14 +53,14 @@ import org.springframework.aot.hint.annotation.Reflective;
  * evaluated once, and durations need a unit. The annotation also works on interface methods and as
  * a meta-annotation, once per method.
  *
- * <p>Only calls through the Spring proxy are locked. A call on {@code this} from unlocked code
- * causes a startup warning, if the bean's bytecode shows it. The application fails at startup if an
- * attribute is invalid, if the result is another lazy or asynchronous type, if Spring cannot proxy
- * the method, or if a blocking method is an initialization or destruction callback.
+ * <p>Only calls through the Spring proxy are locked. The application fails at startup if the
+ * bytecode shows a call on {@code this} that lacks the lock, if an attribute is invalid, if the
+ * result is another lazy or asynchronous type, if Spring cannot proxy the method, or if it is an
+ * initialization or destruction callback.
  *
- * <p>An asynchronous callback causes only a warning. So does a bean that Spring calls without a
- * proxy, such as an aspect or a dependency of a post-processor. Interface methods include those of
- * HTTP interface clients, Spring Data repositories and lambdas.
+ * <p>So does a bean that Spring calls without a proxy, such as an aspect or a dependency of a
+ * post-processor. Interface methods include those of HTTP interface clients, Spring Data
+ * repositories and lambdas.
  *
  * <h2>Threads and thread-local values</h2>
  *
@@ -116,7 +116,8 @@ import org.springframework.aot.hint.annotation.Reflective;
  *
  * <p>An override of a generic function inherits its {@code @Locked}, and takes the same lock
  * through either declaration. A value class adds its underlying value to a key. An override that
- * inherits the annotation but cannot be locked causes a warning at startup.
+ * inherits the annotation but cannot be locked fails at startup, unless only its generic
+ * declaration can be called.
  *
  * <p>A {@code suspend} function may return {@code Result} or a value class on Spring Framework
  * 7.0.10 or newer.
@@ -238,10 +239,12 @@ public @interface Locked {
    * started, but neither {@link #maxHold} nor the wait at shutdown applies to it.
    *
    * <p><b>The fallback runs without the lock, while another process may hold the key.</b> The
-   * method's argument validation and Spring Security's interceptors apply to it, but its result is
-   * not validated. Other advice inside the lock, such as {@code @Transactional} or an unordered
-   * aspect, does not apply, and neither do the fallback's own annotations. Advice outside the lock,
-   * such as {@code @Retryable}, sees its result.
+   * method's argument validation, Spring Security's interceptors and the application's aspects
+   * apply to it, and see a call of this method. Its result is not validated. Caches, retries and
+   * meters inside the lock do not apply. Of its own annotations, only {@code @Transactional} has an
+   * effect. Without that, a fallback for an outage gets this method's transaction, unless it is a
+   * plain function in place of a suspend function. Advice outside the lock, such as
+   * {@code @Retryable}, sees its result.
    *
    * <p>The application fails at startup if the method is missing or does not fit, if it takes
    * another exception type, or if it handles a busy lock although {@link #onBusy} is {@link

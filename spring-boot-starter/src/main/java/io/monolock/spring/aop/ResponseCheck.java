@@ -4,6 +4,7 @@ package io.monolock.spring.aop;
 import io.monolock.spring.aop.response.PendingWork;
 import io.monolock.spring.aop.response.Responses;
 import io.monolock.spring.aop.signature.DeclaredResult;
+import io.monolock.spring.aop.signature.LockedAnnotations;
 import java.lang.reflect.Method;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -77,7 +78,7 @@ record ResponseCheck(Class<?> beanClass) implements MethodInterceptor {
     Optional<Object> body = Responses.contentOf(response).filter(PendingWork::isIn).findFirst();
     if (body.isPresent()) {
       throw new IllegalStateException(
-          LockedMethod.nameOf(method, beanClass)
+          LockedAnnotations.nameOf(method, beanClass)
               + ": the response contains a "
               + body.get().getClass().getName()
               + ", whose work would run after the lock is released. Finish the work first, as in"
@@ -115,7 +116,7 @@ record ResponseCheck(Class<?> beanClass) implements MethodInterceptor {
 
     private static void addTo(Advised proxy, MayReturnResponse pointcut) {
       Class<?> type = ClassUtils.getUserClass(AopUtils.getTargetClass(proxy));
-      if (LockedMethods.annotationsIn(type).keySet().stream()
+      if (LockedAnnotations.annotationsIn(type).keySet().stream()
               .anyMatch(method -> pointcut.matches(method, type))
           && Stream.of(proxy.getAdvisors()).noneMatch(Placement::isCheck)) {
         proxy.addAdvisor(new DefaultPointcutAdvisor(pointcut, new ResponseCheck(type)));
@@ -142,7 +143,7 @@ record ResponseCheck(Class<?> beanClass) implements MethodInterceptor {
         return false;
       }
       ResolvableType result =
-          new DeclaredResult(LockedMethods.ofClass(method, targetClass))
+          new DeclaredResult(LockedAnnotations.ofClass(method, targetClass))
               .typeIn(ClassUtils.getUserClass(targetClass));
       boolean isWrapped =
           Stream.of(Mono.class, CompletableFuture.class, CompletionStage.class, Future.class)
