@@ -2,6 +2,7 @@
 package io.monolock.engine.handle;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.stream.Collectors.toUnmodifiableSet;
 
 import io.monolock.Lock;
 import io.monolock.LockLostException;
@@ -30,7 +31,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -270,9 +270,8 @@ public final class LockHandle implements GrantedLock, HoldListener {
     if (isValid() || (lossUnlessReleased() == null && !remainingMinimumHold().isZero())) {
       return Set.of();
     }
-    Set<String> freed = new TreeSet<>(keys());
-    freed.removeAll(EnclosingScope.keysAround(hold.context(), store()::equals));
-    return freed;
+    Set<String> enclosing = EnclosingScope.keysAround(hold.context(), store()::equals);
+    return keys().stream().filter(key -> !enclosing.contains(key)).collect(toUnmodifiableSet());
   }
 
   @Override
