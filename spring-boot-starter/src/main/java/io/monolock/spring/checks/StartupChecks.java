@@ -147,7 +147,7 @@ final class StartupChecks
           && beans.getMergedBeanDefinition(name) instanceof RootBeanDefinition definition) {
         refusals.addAll(CallbackCheck.check(definition, type));
       }
-      return refusals;
+      return List.copyOf(refusals);
     } catch (IllegalStateException invalid) {
       if (invalid.getCause() instanceof PlaceholderResolutionException) {
         return List.of(); // A bean that is never used does not need its properties.
@@ -192,7 +192,7 @@ final class StartupChecks
     if (refusals.isEmpty()) {
       accepted.add(type);
     }
-    return refusals;
+    return List.copyOf(refusals);
   }
 
   private ConfigurableApplicationContext context() {

@@ -28,8 +28,7 @@ public final class TransactionPostProcessor
   private @Nullable Transactions transactions;
 
   /** One instance, so that a locker from the builder bean does not get it twice. */
-  private final UnaryOperator<Mono<Lock>> watch =
-      acquisition -> transactions().watchDirectAcquisition(acquisition);
+  private final UnaryOperator<Mono<Lock>> watch = this::watch;
 
   /** Takes the order of the lock advice. */
   public TransactionPostProcessor(int lockOrder) {
@@ -66,6 +65,10 @@ public final class TransactionPostProcessor
       BatchJobs.listenIfJob(bean);
     }
     return bean;
+  }
+
+  private Mono<Lock> watch(Mono<Lock> acquisition) {
+    return transactions().watchDirectAcquisition(acquisition);
   }
 
   /** A call to a scoped or lazy proxy would create its target, which is post-processed itself. */

@@ -96,7 +96,7 @@ final class TransactionRules {
   }
 
   private @Nullable Boolean explicitSetting(@Nullable Declaration method, LockOptions options) {
-    return method != null && method.holdUntilCommit() != null
+    return (method != null && method.holdUntilCommit() != null)
         ? method.holdUntilCommit()
         : options.holdUntilCommit().orElse(holdUntilCommit);
   }

@@ -99,7 +99,7 @@ class SuspendCallerTransactionTest {
     val template =
       TransactionTemplate(JdbcTransactionManager(DriverManagerDataSource("jdbc:h2:mem:")))
 
-    assertThatThrownBy { template.execute { runBlocking { locker.withLock("a") { 1 } } } }
+    assertThatThrownBy { template.execute { runBlocking { locker.withLock("a") {} } } }
       .hasMessageContaining("cannot commit")
   }
 
