@@ -47,7 +47,7 @@ final class ImmediateWrites implements RedisCacheManagerBuilderCustomizer, Prior
   @Override
   public void customize(RedisCacheManagerBuilder caches) {
     if (Stream.of(beans.getBeanDefinitionNames()).anyMatch(this::cachesUnderLock)) {
-      caches.cacheWriter(RedisCacheWriter.create(redis, writer -> writer.immediateWrites()));
+      caches.cacheWriter(EventLoopGuard.guard(RedisCacheWriter.create(redis, writer -> writer.immediateWrites()), RedisCacheWriter.nonLockingRedisCacheWriter(redis)));
     }
   }
 

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.cache;
 
+import org.springframework.context.annotation.Fallback;
+import org.springframework.context.annotation.ImportRuntimeHints;
+import org.springframework.core.Ordered;
+import org.springframework.boot.autoconfigure.AutoConfigureOrder;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -15,13 +19,14 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 /**
  * Customizes the Redis cache manager of Spring Boot 4. Boot 3.5 has its customizer in another
  * package, and its cache already waits for each write.
+ *
+ * <p>This comes last, so that its bean does not make another customizer back off.
  */
-@AutoConfiguration(
-    afterName = "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration",
-    beforeName = "org.springframework.boot.cache.autoconfigure.CacheAutoConfiguration")
+@AutoConfiguration(afterName = "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration")
+@AutoConfigureOrder(Ordered.LOWEST_PRECEDENCE)
 @ConditionalOnClass({RedisCacheManagerBuilderCustomizer.class, RedisConnectionFactory.class})
 @ConditionalOnBean(RedisConnectionFactory.class)
-@ConditionalOnMissingBean(CacheManager.class)
+@ImportRuntimeHints(EventLoopGuard.Hints.class)
 class RedisCacheAutoConfiguration {
 
   /**
@@ -30,6 +35,7 @@ class RedisCacheAutoConfiguration {
    */
   @Bean
   @Lazy
+  @Fallback
   ImmediateWrites monolockImmediateCacheWrites(
       ConfigurableListableBeanFactory beans, RedisConnectionFactory redisConnectionFactory) {
     return new ImmediateWrites(beans, redisConnectionFactory);

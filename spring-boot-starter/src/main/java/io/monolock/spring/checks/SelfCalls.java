@@ -48,6 +48,10 @@ final class SelfCalls {
           "(io/monolock/(\\w+/)?\\w*(Lock|Locker|Mutex|Leadership)|concurrent/locks/Lock|LockRegistry"
               + "|net/javacrumbs/shedlock)\\b");
 
+  /** A signature with a function or a publisher among its parameters. */
+  private static final Pattern TAKES_WORK =
+      Pattern.compile("[^)]*(Runnable|Callable|Supplier|Consumer|Callback|Function\\d*|Mono|Flux);");
+
   private static final String SHEDLOCK = ".*\\.SchedulerLock";
   private static final String CALLBACK = ".*\\.(PostConstruct|PreDestroy)";
   private static final String CALLED_BY_SPRING = CALLBACK + "|.*(Async|Scheduled|Listener|Mapping)";
@@ -169,7 +173,7 @@ final class SelfCalls {
       if (visited.add(code)) {
         String caller = describe(code.method, previousCaller);
         for (Call call : calls.computeIfAbsent(code, SelfCalls.this::read)) {
-          usesLock |= LOCK_TYPE.matcher(call.owner() + " " + call.signature()).find();
+          usesLock |= LOCK_TYPE.matcher(call.owner() + " " + call.signature()).find() || passesWorkToLockHelper(call);
           if (call.beanSlots().get(0) || (!call.isVirtual() && !call.beanSlots().isEmpty())) {
             follow(call, caller);
           }
@@ -178,8 +182,7 @@ final class SelfCalls {
     }
 
     private void follow(Call call, String caller) {
-      Class<?> owner =
-          ClassUtils.resolveClassName(call.owner().replace('/', '.'), type.getClassLoader());
+      Class<?> owner = classOf(call);
       if (owner.isAnonymousClass() && call.signature().startsWith("<init>")) {
         Stream.of(owner.getDeclaredMethods())
             .filter(method -> !Modifier.isStatic(method.getModifiers()))
@@ -202,6 +205,22 @@ final class SelfCalls {
         }
       }
     }
+  }
+
+  /** An application's own helper, as in guard.run(key, work), may take the needed lock. */
+  private boolean passesWorkToLockHelper(Call call) {
+    if (!TAKES_WORK.matcher(call.signature()).lookingAt()) {
+      return false;
+    }
+    Class<?> helper = classOf(call);
+    return !helper.isAssignableFrom(type)
+        && (!LockedAnnotations.annotationsIn(helper).isEmpty()
+            || Stream.of(helper.getDeclaredFields())
+                .anyMatch(field -> LOCK_TYPE.matcher(Type.getInternalName(field.getType())).find()));
+  }
+
+  private Class<?> classOf(Call call) {
+    return ClassUtils.resolveClassName(call.owner().replace('/', '.'), type.getClassLoader());
   }
 
   private Executable resolve(Class<?> owner, Call call) {

@@ -81,6 +81,7 @@ public final class PropertyCheck {
         new Refusal(
             property + " is not a property of Monolock.",
             suggestion
+                .filter(meant -> !Binder.get(environment).bind(meant, String.class).isBound())
                 .map(PropertyCheck::replaceWith)
                 .orElse(
                     "Remove it, or correct its name: Monolock's docs/configuration.md lists all"

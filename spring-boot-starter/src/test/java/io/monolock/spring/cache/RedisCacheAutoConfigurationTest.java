@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.cache;
 
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.test.util.AopTestUtils;
+import org.springframework.cache.Cache;
+import io.lettuce.core.api.async.RedisAsyncCommands;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -124,7 +129,60 @@ class RedisCacheAutoConfigurationTest {
           .withPropertyValues("monolock.store=memory", "spring.data.redis.url=" + redis.uri());
 
   private static Object writerOf(ApplicationContext context) {
-    return context.getBean(CacheManager.class).getCache("price").getNativeCache();
+    return AopTestUtils.getTargetObject(cacheOf(context).getNativeCache());
+  }
+
+  private static Cache cacheOf(ApplicationContext context) {
+    return context.getBean(CacheManager.class).getCache("price");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void writeOnTheEventLoopOfItsOwnConnectionDoesNotWait(boolean statistics) {
+    runner
+        .withPropertyValues("spring.cache.redis.enable-statistics=" + statistics)
+        .withBean(Prices.class)
+        .run(
+            context -> {
+              try (var shared = context.getBean(RedisConnectionFactory.class).getConnection()) {
+                var commands = (RedisAsyncCommands<?, ?>) shared.getNativeConnection();
+                redis.command("CLIENT", "PAUSE", "60000", "WRITE");
+                var write = commands.flushdb().thenRun(() -> cacheOf(context).put("42", "100"));
+                redis.command("CLIENT", "UNPAUSE");
+
+                assertThat(write.toCompletableFuture()).succeedsWithin(Duration.ofSeconds(30));
+                await().until(() -> redis.commandAsLong("EXISTS", "price::42") == 1);
+              }
+            });
+  }
+
+  @Test
+  void missContinuesOnAThreadThatMayWait() {
+    runner
+        .withBean(Prices.class)
+        .run(
+            context -> {
+              var thread =
+                  cacheOf(context).retrieve("42").thenApply(none -> Thread.currentThread());
+
+              assertThat(thread.join().getName()).doesNotStartWith("lettuce-");
+            });
+  }
+
+  @AutoConfiguration(after = CacheAutoConfiguration.class)
+  static class OfAnotherLibrary {
+    @Bean
+    @ConditionalOnMissingBean
+    RedisCacheManagerBuilderCustomizer timeToLive() {
+      return caches -> {};
+    }
+  }
+
+  @Test
+  void defaultCustomizerOfAnotherLibraryRemains() {
+    runner
+        .withConfiguration(AutoConfigurations.of(OfAnotherLibrary.class))
+        .run(context -> assertThat(context).hasBean("timeToLive"));
   }
 
   @ParameterizedTest
@@ -201,10 +259,10 @@ class RedisCacheAutoConfigurationTest {
   }
 
   @Test
-  void managerOfTheApplicationGetsNoCustomizer() {
+  void managerOfTheApplicationIsLeftAlone() {
     runner
         .withUserConfiguration(OwnManager.class, Prices.class)
-        .run(context -> assertThat(context).doesNotHaveBean(ImmediateWrites.class));
+        .run(context -> assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true));
   }
 
   @Test

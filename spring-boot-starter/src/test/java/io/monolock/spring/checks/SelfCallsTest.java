@@ -93,6 +93,31 @@ class SelfCallsTest {
             });
   }
 
+  static class Guard {
+    @Locked(keys = "#p0")
+    void run(String key, Runnable work) {
+      work.run();
+    }
+  }
+
+  static class UnderGuard {
+    @Autowired Guard guard;
+
+    @Locked(keys = "'order:' + #p0")
+    public void pay(int id) {}
+
+    public void payGuarded(int id) {
+      guard.run("order:" + id, () -> pay(id));
+    }
+  }
+
+  @Test
+  void workThatIsPassedToALockHelperStarts() {
+    runner
+        .withUserConfiguration(Guard.class, UnderGuard.class)
+        .run(context -> assertThat(context).hasNotFailed());
+  }
+
   static class OtherLocks {
     @Locked(keys = "'order:' + #p0")
     void order(int id) {

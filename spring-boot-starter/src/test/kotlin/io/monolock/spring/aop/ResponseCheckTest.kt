@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.ValueSource
 import org.springframework.aop.framework.Advised
+import org.reactivestreams.Publisher
 import org.springframework.beans.factory.annotation.Autowired
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.core.io.ByteArrayResource
@@ -139,6 +140,7 @@ class ResponseCheckTest {
     withHandlers {
       if (debug) Hooks.onOperatorDebug()
       val events = Sinks.many().multicast().directBestEffort<String>()
+      val ofDriver = Publisher<String> { work().subscribe(it) }
 
       assertOutcomes(
         refused =
@@ -151,6 +153,9 @@ class ResponseCheckTest {
             body(Mono.just("a").map { it.uppercase() }),
             body(Flux.just("a", "b").concatMap { work() }),
             body(work().cache().flatMap { work() }),
+            body(work().flux().startWith("a")),
+            body(ofDriver),
+            body(Mono.from(ofDriver)),
             body(Mono.fromFuture(CompletableFuture<String>())),
             body(Mono.fromFuture { completedFuture("a") }),
             body(CompletableFuture<String>()),
@@ -178,6 +183,9 @@ class ResponseCheckTest {
             body(completedFuture("a")),
             body(work().cache()),
             body(events.asFlux().map { it.uppercase() }),
+            body(events.asFlux().startWith("hello")),
+            body(events.asFlux().mergeWith(Flux.interval(Duration.ofHours(1)).map { "beat" }).map { it }),
+            body(Flux.concat(Mono.just("a"), Mono.just("b"))),
             body(work().flux().share()),
             ok().body(BodyInserters.empty<Any>()),
             ok().body(BodyInserters.fromValue("a")),

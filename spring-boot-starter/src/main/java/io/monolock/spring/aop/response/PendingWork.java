@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop.response;
 
+import org.reactivestreams.Processor;
+import org.reactivestreams.Publisher;
 import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -40,12 +42,21 @@ public final class PendingWork {
       Pattern.compile(
           "MonoCompletionStage|FluxCallable|PublisherAsFlow|FlowAsFlux|ChannelFlowOperatorImpl");
 
+  /** Operators that keep their sources in an array, instead of having a parent. */
+  private static final Pattern COMBINING = Pattern.compile("FluxConcatArray|FluxMerge");
+
+  private static final Pattern OTHER_LIBRARY = Pattern.compile("io\\.(reactivex|smallrye)\\.");
+
   private PendingWork() {}
 
   /** Returns whether work would continue while this body is written. */
   public static boolean isIn(Object body) {
     if (body instanceof Mono || body instanceof Flux || is(body.getClass(), FLOW + "Flow")) {
       return !isFinished(body) && !mayRelayEvents(body);
+    }
+    if (body instanceof Publisher) {
+      // A driver's publisher runs its query. Other reactive libraries also have finished sources.
+      return !(body instanceof Processor || OTHER_LIBRARY.matcher(body.getClass().getName()).lookingAt());
     }
     return body instanceof Future<?> future
         ? !future.isDone()
@@ -56,6 +67,9 @@ public final class PendingWork {
     String name = libraryNameOf(source);
     if (ADAPTER.matcher(name).matches()) {
       return Fields.valuesOf(source).noneMatch(PendingWork::isIn);
+    }
+    if (COMBINING.matcher(name).matches()) {
+      return sourcesOf(source).noneMatch(PendingWork::isIn);
     }
     if (PASSIVE.matcher(name).matches()) {
       Object parent = Scannable.from(source).scanUnsafe(Scannable.Attr.PARENT);
@@ -68,7 +82,7 @@ public final class PendingWork {
   private static boolean mayRelayEvents(Object source) {
     if (!is(source.getClass(), FLOW + "Flow")) {
       return Stream.concat(Stream.of(source), Scannable.from(source).parents())
-          .anyMatch(step -> step instanceof Sinks.Many || step instanceof ConnectableFlux);
+          .anyMatch(step -> step instanceof Sinks.Many || step instanceof ConnectableFlux || sourcesOf(step).anyMatch(PendingWork::mayRelayEvents));
     }
     String name = libraryNameOf(source);
     if (is(source.getClass(), FLOW + "SharedFlow") || name.equals("ChannelAsFlow")) {
@@ -80,6 +94,13 @@ public final class PendingWork {
         && (!isLibrarys
             || !Fields.READABLE
             || Fields.valuesOf(source).anyMatch(PendingWork::mayRelayEvents));
+  }
+
+  private static Stream<Object> sourcesOf(Object operator) {
+    return Stream.of(operator)
+        .filter(any -> COMBINING.matcher(libraryNameOf(operator)).matches())
+        .flatMap(Fields::valuesOf)
+        .flatMap(field -> field instanceof Publisher<?>[] all ? Stream.<Object>of((Object[]) all) : Stream.empty());
   }
 
   /** Returns the class name without its package, or nothing for a class of another library. */
