@@ -90,6 +90,17 @@ public final class CurrentLock {
   }
 
   /**
+   * Returns the lock on a key among the scopes in a context.
+   *
+   * @param context a subscriber's context
+   * @param key the key to look for
+   * @return the lock, which may have been lost, or empty if no scope has the key
+   */
+  public static Optional<Lock> of(ContextView context, String key) {
+    return HeldLocks.of(context).on(key);
+  }
+
+  /**
    * Makes a manually managed lock visible to this class and to {@link ReentrantLocker}: {@code
    * body.contextWrite(CurrentLock.with(locker, lock))}. The caller must still refresh the lock, and
    * release it after the body has ended.

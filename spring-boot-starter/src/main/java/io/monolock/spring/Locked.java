@@ -442,9 +442,9 @@ public @interface Locked {
    *       borrow the lock while the transaction is suspended. They must run in no transaction or a
    *       read-only one, be readers, or set this attribute to {@code false}. A borrower cannot see
    *       the suspended transaction's writes.
-   *   <li>These calls never borrow: {@code acquire}, {@code asLock}, and a locked method that is
-   *       {@code Transactional} or sets this attribute to {@code true}. Nor does a call that needs
-   *       {@code holdAtLeast}, its own owner token or a fencing token that the lock lacks.
+   *   <li>These calls never borrow: {@code acquire}, {@code asLock}, and a locked method that is a
+   *       {@code Transactional} writer or sets this attribute to {@code true}. Nor does a call that
+   *       needs {@code holdAtLeast}, its own owner token or a fencing token that the lock lacks.
    * </ul>
    *
    * <p>The lock lasts until the last write of a transaction-aware cache, if there is one:

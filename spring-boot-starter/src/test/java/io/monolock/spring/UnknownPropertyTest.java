@@ -106,6 +106,13 @@ class UnknownPropertyTest {
     assertStarts(with("monolock." + nearest, "20s"));
   }
 
+  @Test
+  void refusalDoesNotSuggestAPropertyThatIsSet() {
+    assertRefused(
+        with("monolock.redis.host", "secret").withPropertyValues("monolock.redis.url=redis://h"),
+        "move it out of monolock");
+  }
+
   @ParameterizedTest
   @ValueSource(
       strings = {

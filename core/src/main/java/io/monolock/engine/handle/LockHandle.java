@@ -2,7 +2,6 @@
 package io.monolock.engine.handle;
 
 import static java.util.Objects.requireNonNull;
-import static java.util.stream.Collectors.toUnmodifiableSet;
 
 import io.monolock.Lock;
 import io.monolock.LockLostException;
@@ -14,7 +13,6 @@ import io.monolock.engine.lease.HoldListener;
 import io.monolock.engine.lease.Release;
 import io.monolock.engine.runtime.DirectFlux;
 import io.monolock.engine.runtime.DirectMono;
-import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.engine.runtime.StoreRequest;
@@ -180,7 +178,7 @@ public final class LockHandle implements GrantedLock, HoldListener {
     }
     return Mono.defer(
         () -> {
-          boolean isCovered = holdAtLeastFor(time);
+          boolean isCovered = engine.lock().call(() -> hold.holdAtLeastFor(time));
           return ReleaseRequest.mono(
               engine, hold, engine.commandTimeout(), result -> isCovered && result.wasKept());
         });
@@ -270,13 +268,13 @@ public final class LockHandle implements GrantedLock, HoldListener {
     if (isValid() || (lossUnlessReleased() == null && !remainingMinimumHold().isZero())) {
       return Set.of();
     }
-    Set<String> enclosing = EnclosingScope.keysAround(hold.context(), store()::equals);
-    return keys().stream().filter(key -> !enclosing.contains(key)).collect(toUnmodifiableSet());
+    return engine.lock().call(hold::keysWithoutEarlierHold);
   }
 
   @Override
-  public boolean holdAtLeastFor(Duration time) {
-    return engine.lock().call(() -> hold.holdAtLeastFor(time));
+  public boolean holdAtLeastFor(Collection<String> keys, Duration time) {
+    LockKeys some = LockKeys.of(keys);
+    return engine.lock().call(() -> hold.holdAtLeastFor(some, time));
   }
 
   @Override

@@ -14,9 +14,11 @@ import io.monolock.engine.runtime.TimerWheel;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 import reactor.util.context.Context;
@@ -451,6 +453,29 @@ public final class Hold implements KeyedSet.Element {
       keptFor = Math.max(keptFor, Nanos.of(time));
     }
     return Nanos.of(time) <= keptFor;
+  }
+
+  /** Raises the minimum hold time of some keys. Returns false if it is too late for that. */
+  public boolean holdAtLeastFor(LockKeys some, Duration time) {
+    if (some.size() == keys().size()) {
+      return holdAtLeastFor(time);
+    }
+    expireIfDue();
+    if (!hasEnded()) {
+      lease.holdAtLeastUntil(some, Nanos.after(engine.now(), time));
+    }
+    return !hasEnded();
+  }
+
+  /** Returns the keys that no valid hold of this locker has had since before this one. */
+  public Set<String> keysWithoutEarlierHold() {
+    Set<String> uncovered = new HashSet<>(keys().asSet());
+    lease
+        .registry()
+        .holdsOnAny(keys())
+        .filter(other -> other.id() < id() && other.grantedAt <= grantedAt && other.isValid())
+        .forEach(other -> uncovered.removeAll(other.keys().asSet()));
+    return Set.copyOf(uncovered);
   }
 
   private void holdAtLeastUntil(long time) {

@@ -125,6 +125,15 @@ public final class LeaseRegistry {
         .findFirst();
   }
 
+  /** Visits all leases, but only if one of the keys is held exclusively or by readers. */
+  Stream<Hold> holdsOnAny(LockKeys keys) {
+    return ownLeases.holdsAny(keys)
+        ? leases.stream()
+            .filter(lease -> lease.holdsAny(keys))
+            .flatMap(lease -> lease.holds().stream())
+        : Stream.empty();
+  }
+
   private Stream<Lease> leasesOf(String token) {
     return Stream.of(true, false)
         .map(exclusive -> byToken.get(new TokenKey(token, exclusive)))

@@ -68,6 +68,10 @@ public final class OwnLeases {
     }
   }
 
+  boolean holdsAny(LockKeys keys) {
+    return keys.asList().stream().anyMatch(holds::containsKey);
+  }
+
   /** A permit does not keep a semaphore full once another permit has been released. */
   private static boolean blocksByItself(Hold hold) {
     return hold.options().permits() == 1 || hold.options().shared();

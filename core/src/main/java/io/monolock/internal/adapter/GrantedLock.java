@@ -5,6 +5,7 @@ import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockOptions;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -17,13 +18,11 @@ public interface GrantedLock extends Lock {
   /** Returns why the handle is invalid, or null if it is valid or was released on purpose. */
   @Nullable LockLostException lossUnlessReleased();
 
-  /**
-   * Returns the keys that neither the handle, a minimum hold nor an enclosing scope still locks.
-   */
+  /** Returns the keys that neither the handle, a minimum hold nor an earlier lock still covers. */
   Set<String> freedKeys();
 
-  /** Makes the release keep the keys until this time from now. Returns false if it is too late. */
-  boolean holdAtLeastFor(Duration time);
+  /** Makes the release keep some keys until this time from now. Returns false if it is too late. */
+  boolean holdAtLeastFor(Collection<String> keys, Duration time);
 
   /** Returns what is left of the minimum hold, or zero. */
   Duration remainingMinimumHold();

@@ -84,7 +84,7 @@ record ResponseCheck(Class<?> beanClass) implements MethodInterceptor {
               + ", whose work would run after the lock is released. Finish the work first, as in"
               + " work.flatMap(ServerResponse.ok()::bodyValue) or work.map(ResponseEntity::ok),"
               + " after collectList() for a Flux. To stream the body, remove @Locked here, and lock a method of"
- + " another bean that returns the Flux.");
+              + " another bean that returns the Flux.");
     }
   }
 

@@ -47,7 +47,10 @@ final class ImmediateWrites implements RedisCacheManagerBuilderCustomizer, Prior
   @Override
   public void customize(RedisCacheManagerBuilder caches) {
     if (Stream.of(beans.getBeanDefinitionNames()).anyMatch(this::cachesUnderLock)) {
-      caches.cacheWriter(EventLoopGuard.guard(RedisCacheWriter.create(redis, writer -> writer.immediateWrites()), RedisCacheWriter.nonLockingRedisCacheWriter(redis)));
+      caches.cacheWriter(
+          EventLoopGuard.guard(
+              RedisCacheWriter.create(redis, writer -> writer.immediateWrites()),
+              RedisCacheWriter.nonLockingRedisCacheWriter(redis)));
     }
   }
 

@@ -50,7 +50,8 @@ final class SelfCalls {
 
   /** A signature with a function or a publisher among its parameters. */
   private static final Pattern TAKES_WORK =
-      Pattern.compile("[^)]*(Runnable|Callable|Supplier|Consumer|Callback|Function\\d*|Mono|Flux);");
+      Pattern.compile(
+          "[^)]*(Runnable|Callable|Supplier|Consumer|Callback|Function\\d*|Mono|Flux);");
 
   private static final String SHEDLOCK = ".*\\.SchedulerLock";
   private static final String CALLBACK = ".*\\.(PostConstruct|PreDestroy)";
@@ -173,7 +174,9 @@ final class SelfCalls {
       if (visited.add(code)) {
         String caller = describe(code.method, previousCaller);
         for (Call call : calls.computeIfAbsent(code, SelfCalls.this::read)) {
-          usesLock |= LOCK_TYPE.matcher(call.owner() + " " + call.signature()).find() || passesWorkToLockHelper(call);
+          usesLock |=
+              LOCK_TYPE.matcher(call.owner() + " " + call.signature()).find()
+                  || passesWorkToLockHelper(call);
           if (call.beanSlots().get(0) || (!call.isVirtual() && !call.beanSlots().isEmpty())) {
             follow(call, caller);
           }
@@ -216,7 +219,8 @@ final class SelfCalls {
     return !helper.isAssignableFrom(type)
         && (!LockedAnnotations.annotationsIn(helper).isEmpty()
             || Stream.of(helper.getDeclaredFields())
-                .anyMatch(field -> LOCK_TYPE.matcher(Type.getInternalName(field.getType())).find()));
+                .anyMatch(
+                    field -> LOCK_TYPE.matcher(Type.getInternalName(field.getType())).find()));
   }
 
   private Class<?> classOf(Call call) {

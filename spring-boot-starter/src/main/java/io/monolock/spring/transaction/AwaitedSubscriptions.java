@@ -30,7 +30,9 @@ final class AwaitedSubscriptions {
     String type = frame.getClassName();
     return PUBLISHERS.contains(type)
         ? frame.getMethodName().startsWith("block")
-        : type.startsWith("kotlinx.coroutines.") && frame.getMethodName().startsWith("runBlocking");
+        : (type.equals("reactor.core.publisher.BlockingIterable")
+            || (type.startsWith("kotlinx.coroutines.")
+                && frame.getMethodName().startsWith("runBlocking")));
   }
 
   /** A call that waits further out than the transaction waits for something else. */

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.transaction;
 
-import io.monolock.Lock;
+import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.ReentrantLocker;
 import io.monolock.spring.transaction.LockRequest.Declaration;
 import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Predicate;
 import org.springframework.transaction.TransactionManager;
+import reactor.util.context.ContextView;
 
 /** Refuses a call whose lock would not cover its transaction, or that would wait for its caller. */
 record CallChecks(TransactionRules rules, NestedManagers nestedManagers) {
@@ -33,21 +33,22 @@ record CallChecks(TransactionRules rules, NestedManagers nestedManagers) {
       if (participation.mayBorrow() && !writesSeparately && held.canBeLentTo(request)) {
         borrowed.add(held);
       } else {
-        requireNoDeadlock(request, held);
+        requireNoDeadlock(request, held, held.canBeLentTo(request));
       }
     }
     return borrowed;
   }
 
   /** Fails if a call would wait for a lock of a transaction that is suspended for that call. */
-  static void requireNoDeadlock(LockRequest request, TransactionLock held) {
+  static void requireNoDeadlock(LockRequest request, TransactionLock held, boolean mayLend) {
     if (waitsFor(request, held)) {
       throw new IllegalStateException(
           request.callerName()
               + ": a suspended transaction of the caller holds the lock on "
               + LockKeys.shown(held.keys())
               + " until it completes. Make this call in that transaction."
-              + OPT_OUT);
+              + OPT_OUT
+              + (mayLend ? " If this call does not touch that data, set it on this call." : ""));
     }
   }
 
@@ -77,16 +78,16 @@ record CallChecks(TransactionRules rules, NestedManagers nestedManagers) {
   /**
    * Fails if the method joins a transaction other than the innermost, which would keep its lock.
    *
-   * @param enclosing the innermost lock around the call
+   * @param scopes has the locks around the call
    * @param isOuter tells whether a manager's writable transaction encloses that of another
    */
   void requireInnermost(
       LockRequest request,
       CallerTransactions caller,
-      Optional<Lock> enclosing,
+      ContextView scopes,
       Predicate<TransactionManager> isOuter) {
     Declaration method = request.declaration();
-    if (method == null || !nestedManagers.arePossible() || isCovered(request, caller, enclosing)) {
+    if (method == null || !nestedManagers.arePossible() || isCovered(request, caller, scopes)) {
       return;
     }
     TransactionManager manager = rules.joinedManager(method, request.options());
@@ -105,10 +106,10 @@ record CallChecks(TransactionRules rules, NestedManagers nestedManagers) {
 
   /** Returns whether the keys are held by something other than the innermost transaction. */
   private static boolean isCovered(
-      LockRequest request, CallerTransactions caller, Optional<Lock> enclosing) {
+      LockRequest request, CallerTransactions caller, ContextView scopes) {
     TransactionLocks innermost = caller.current();
     return (innermost == null || innermost.locksFor(request).isEmpty())
-        && (enclosing.filter(lock -> lock.keys().containsAll(request.keys())).isPresent()
+        && (request.keys().stream().allMatch(key -> CurrentLock.of(scopes, key).isPresent())
             || !caller.suspendedLocksFor(request).isEmpty());
   }
 }

@@ -34,15 +34,10 @@ record CallerTransactions(@Nullable TransactionLocks current, List<TransactionLo
     return suspended.stream().flatMap(each -> each.locksFor(request).stream()).toList();
   }
 
-  Set<String> heldKeys() {
-    Set<String> held = new TreeSet<>();
-    withoutJoining().suspended.forEach(each -> held.addAll(each.heldKeys()));
-    return held;
-  }
-
   /** Adds what these transactions hold to a timeout, as the holder may be waiting for that. */
   LockNotAcquiredException explain(LockNotAcquiredException timeout) {
-    Set<String> held = heldKeys();
+    Set<String> held = new TreeSet<>();
+    withoutJoining().suspended.forEach(each -> held.addAll(each.heldKeys()));
     String rowsAndPool =
         " The holder may be waiting for a row that the transaction has locked, or for a pooled connection. Take the lock"
             + " before the transaction begins; for the pool, @EnableTransactionManagement(order ="

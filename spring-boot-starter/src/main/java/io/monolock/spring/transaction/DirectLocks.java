@@ -15,13 +15,16 @@ import reactor.core.publisher.Mono;
  */
 final class DirectLocks {
 
+  private static final String OPT_OUT =
+      " If the lock guards something else, set holdUntilCommit(false) in its options.";
+
   private final List<GrantedLock> locks = new ArrayList<>(); // guarded by this
 
   /**
    * One ended lock prevents the commit, so a loop that releases its locks does not collect them.
    */
   synchronized void watch(GrantedLock lock) {
-    if (locks.isEmpty() || locks.get(locks.size() - 1).freedKeys().isEmpty()) {
+    if (locks.isEmpty() || freedKeys(locks.get(locks.size() - 1)).isEmpty()) {
       locks.add(lock);
     }
   }
@@ -29,24 +32,33 @@ final class DirectLocks {
   /** Fails if one of the locks has ended. */
   synchronized Mono<Void> verify(String transaction) {
     for (GrantedLock lock : locks) {
-      Set<String> freed = lock.freedKeys();
+      Set<String> freed = freedKeys(lock);
       if (!freed.isEmpty()) {
         LockLostException loss = lock.lossUnlessReleased();
-        return Mono.error(loss != null ? loss : releasedEarly(freed, transaction));
+        String veto = "The transaction " + transaction + " cannot commit";
+        return Mono.error(
+            loss != null
+                ? loss.withHint(veto + ", because it took that lock." + OPT_OUT)
+                : new IllegalStateException(
+                    veto
+                        + ": the lock on "
+                        + LockKeys.shown(freed)
+                        + " was taken in it and has already ended, so the next holder could miss"
+                        + " its writes. Take the lock before this transaction begins, or use"
+                        + " @Locked on a method that is blocking or reactive like the transaction."
+                        + OPT_OUT));
       }
     }
     return Mono.empty();
   }
 
-  private static IllegalStateException releasedEarly(Set<String> keys, String transaction) {
-    return new IllegalStateException(
-        "The transaction "
-            + transaction
-            + " cannot commit: the lock on "
-            + LockKeys.shown(keys)
-            + " was taken in it and has already ended, so the next holder could miss its writes."
-            + " Start the transaction inside the lock, or use @Locked, which holds the lock until"
-            + " the commit. If the lock guards something else, set holdUntilCommit(false) in its"
-            + " options.");
+  /** Another holder of a supplied token may refresh the keys after this handle has expired. */
+  private static Set<String> freedKeys(GrantedLock lock) {
+    LockLostException loss = lock.lossUnlessReleased();
+    return loss != null
+            && loss.reason() == LockLostException.Reason.EXPIRED
+            && lock.options().token().isPresent()
+        ? Set.of()
+        : lock.freedKeys();
   }
 }

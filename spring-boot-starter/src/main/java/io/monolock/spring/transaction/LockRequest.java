@@ -8,6 +8,7 @@ import io.monolock.store.LockKeys;
 import java.lang.reflect.Method;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
+import org.springframework.core.KotlinDetector;
 
 /**
  * The lock that one call asks for.
@@ -48,6 +49,11 @@ public record LockRequest(
 
   boolean mayBeSkipped() {
     return declaration != null ? declaration.mayBeSkipped() : options.waitAtMost().isZero();
+  }
+
+  /** Returns whether this is the call of a Kotlin suspend function. */
+  boolean isOfCoroutine() {
+    return declaration != null && KotlinDetector.isSuspendingFunction(declaration.method());
   }
 
   String callerName() {

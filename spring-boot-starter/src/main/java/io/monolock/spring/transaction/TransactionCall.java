@@ -124,17 +124,25 @@ final class TransactionCall {
   private void allowHandover(Lock lock) {
     List<Lock> handles = handles();
     if (request.declaration() == null
+        && participation.retention() != null
         && lock instanceof ReenteredLock reentered
-        && handles.size() == 1
-        && handles.get(0) instanceof GrantedLock granted
-        && granted.keys().equals(lock.keys())) {
+        && handles.stream().allMatch(GrantedLock.class::isInstance)) {
       reentered.keepThrough(
           time ->
-              granted
-                  .extend(TransactionLock.longer(time, SHORTEST_TTL))
-                  .then(Mono.fromSupplier(() -> granted.holdAtLeastFor(time)))
+              Flux.fromIterable(handles)
+                  .concatMap(handle -> keep((GrantedLock) handle, time))
+                  .onErrorStop()
+                  .all(kept -> kept)
                   .onErrorReturn(LockLostException.class, false));
     }
+  }
+
+  /** The extension has the store confirm the time, which the later release then preserves. */
+  private Mono<Boolean> keep(GrantedLock handle, Duration time) {
+    List<String> keys = handle.keys().stream().filter(request.keys()::contains).toList();
+    return handle
+        .extend(keys, TransactionLock.longer(time, SHORTEST_TTL))
+        .then(Mono.fromSupplier(() -> handle.holdAtLeastFor(keys, time)));
   }
 
   Flux<Object> run(Publisher<Object> work, ReactiveCommits commits) {

@@ -37,7 +37,7 @@ final class TransactionLocks {
   private final Set<TransactionLock> locks = new LinkedHashSet<>();
   private final Set<TransactionLock> borrowed = new LinkedHashSet<>();
   private final Map<LockerKey, TransactionLock> latestByKey = new HashMap<>();
-  private int cachingCalls;
+  private boolean hasManyCacheWrites;
 
   private volatile @Nullable LockException veto;
   private volatile boolean completed;
@@ -76,13 +76,12 @@ final class TransactionLocks {
     return directLocks;
   }
 
-  /** Returns how many calls are known to have deferred a cache write. */
-  synchronized int cachingCalls() {
-    return cachingCalls;
+  synchronized boolean hasManyCacheWrites() {
+    return hasManyCacheWrites;
   }
 
-  synchronized void countCachingCall() {
-    cachingCalls++;
+  synchronized void onManyCacheWrites() {
+    hasManyCacheWrites = true;
   }
 
   /** Takes ownership of a lock, or of further keys of one. */

@@ -68,7 +68,9 @@ final class TransactionRules {
     } else {
       retention = joined.isReadOnly() ? State.UNTIL_CALLS_END : State.LENDABLE;
     }
-    return new Participation(retention, transactional, !protectsData);
+    boolean writes = method != null && mayWrite(method) && !options.shared();
+    Boolean setting = explicitSetting(method, options);
+    return new Participation(retention, transactional, setting != null ? !setting : !writes);
   }
 
   /**
@@ -82,6 +84,11 @@ final class TransactionRules {
             && mayHoldUntilCommit(method, options)
         ? managerOf(method).orElse(null)
         : null;
+  }
+
+  private boolean mayWrite(Declaration method) {
+    Advice advice = adviceOf(method);
+    return advice != null && !isReadOnly(method) && (advice.mayStart() || !advice.suspends());
   }
 
   private boolean isReadOnly(Declaration method) {

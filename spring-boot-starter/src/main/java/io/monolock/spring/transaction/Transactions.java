@@ -8,7 +8,6 @@ import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLock;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.internal.adapter.GrantedLock;
-import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.LockOperators;
 import io.monolock.spring.transaction.LockRequest.Declaration;
 import io.monolock.spring.transaction.TransactionLock.State;
@@ -40,7 +39,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   private final TransactionRules rules;
   private final TransactionWarnings warnings = new TransactionWarnings();
   private final ReactiveCommits commits = new ReactiveCommits(Schedulers::parallel);
-  private final CommitGuard commitGuard = new CommitGuard();
+  private final CommitGuard commitGuard = new CommitGuard(warnings);
   private final NestedManagers nestedManagers = new NestedManagers();
   private final CallChecks checks;
 
@@ -107,7 +106,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     checks.requireInnermost(
         request,
         caller,
-        BlockingLock.current().map(BlockingLock::reactive),
+        BlockingLock.current().map(BlockingLock::context).orElse(Context.empty()),
         nestedManagers::isOuterOnThread);
     TransactionLocks joined = caller.current();
     BlockingLocker.Body<T, E> work =
@@ -131,12 +130,11 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   public Publisher<Object> run(LockRequest request, ContextView context, Publisher<Object> work) {
     CallerTransactions caller =
         seenBy(request, ReactiveSynchronization.ofSubscriber(context, commits));
-    caller.suspendedLocksFor(request).forEach(held -> CallChecks.requireNoDeadlock(request, held));
+    caller
+        .suspendedLocksFor(request)
+        .forEach(held -> CallChecks.requireNoDeadlock(request, held, false));
     checks.requireInnermost(
-        request,
-        caller,
-        CurrentLock.of(context),
-        manager -> nestedManagers.isOuterIn(context, manager));
+        request, caller, context, manager -> nestedManagers.isOuterIn(context, manager));
     if (caller.isEmpty()) {
       caller = BlockingSynchronization.ofThread(warnings).withoutJoining();
     }
@@ -217,37 +215,41 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   }
 
   /**
-   * Skips the acquisitions of calls that come through here, which have their request in the
-   * context.
+   * Watches the locks that no transaction keeps. A call that comes through here has its request in
+   * the context.
    */
   Mono<Lock> watchDirectAcquisition(Mono<Lock> acquisition) {
     return Mono.deferContextual(
         context -> {
-          if (context.hasKey(LockRequest.class)) {
+          LockRequest request = context.getOrDefault(LockRequest.class, null);
+          if (request != null && !request.isOfCoroutine()) {
             return acquisition;
           }
           CallerTransactions reactive = ReactiveSynchronization.ofSubscriber(context, commits);
           CallerTransactions caller =
               reactive.isEmpty() ? BlockingSynchronization.ofThread(warnings) : reactive;
-          if (caller.isEmpty()) {
+          if (caller.isEmpty() || (request != null && !reactive.isEmpty())) {
             return acquisition;
           }
           Mono<Lock> explained =
-              acquisition.onErrorMap(LockNotAcquiredException.class, caller::explain);
+              request != null
+                  ? acquisition
+                  : acquisition.onErrorMap(LockNotAcquiredException.class, caller::explain);
           TransactionLocks joined = caller.current();
           return joined != null
                   && !joined.isReadOnly()
                   && (!reactive.isEmpty() || AwaitedSubscriptions.isAwaited(context))
-              ? explained.doOnNext(lock -> watch(lock, joined, caller))
+              ? explained.doOnNext(lock -> watch(lock, request, joined))
               : explained;
         });
   }
 
-  private void watch(Lock lock, TransactionLocks joined, CallerTransactions caller) {
-    // A transaction's own read lock covers a second reader.
+  /** Under runBlocking, a locked suspend function runs in the thread's blocking transaction. */
+  private void watch(Lock lock, @Nullable LockRequest request, TransactionLocks joined) {
+    Declaration method = request == null ? null : request.declaration();
     if (lock instanceof GrantedLock granted
-        && rules.mayHoldUntilCommit(null, granted.options())
-        && !(granted.options().shared() && caller.heldKeys().containsAll(lock.keys()))) {
+        && rules.mayHoldUntilCommit(method, granted.options())
+        && (method == null || !rules.suspends(method))) {
       joined.directLocks().watch(granted);
     }
   }

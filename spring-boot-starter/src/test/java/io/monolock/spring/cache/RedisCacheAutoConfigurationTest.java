@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.cache;
 
-import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
-import org.springframework.boot.autoconfigure.AutoConfiguration;
-import org.springframework.test.util.AopTestUtils;
-import org.springframework.cache.Cache;
-import io.lettuce.core.api.async.RedisAsyncCommands;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.monolock.ReactiveLocker;
 import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
@@ -21,12 +17,15 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.cache.autoconfigure.CacheAutoConfiguration;
 import org.springframework.boot.cache.autoconfigure.RedisCacheManagerBuilderCustomizer;
 import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.cache.annotation.CachePut;
@@ -40,6 +39,7 @@ import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.test.util.AopTestUtils;
 
 class RedisCacheAutoConfigurationTest {
 
@@ -262,7 +262,9 @@ class RedisCacheAutoConfigurationTest {
   void managerOfTheApplicationIsLeftAlone() {
     runner
         .withUserConfiguration(OwnManager.class, Prices.class)
-        .run(context -> assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true));
+        .run(
+            context ->
+                assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true));
   }
 
   @Test

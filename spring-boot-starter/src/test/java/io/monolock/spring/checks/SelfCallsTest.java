@@ -216,7 +216,9 @@ class SelfCallsTest {
 
     @Locked(keys = "'item:' + #p0")
     void item(int id) {
-      item(id - 1);
+      if (id > 0) {
+        item(id - 1);
+      }
     }
 
     @Locked(key = "${unset:item}:7")

@@ -135,6 +135,8 @@ class DefaultHoldUntilCommitTest extends JdbcTransactionFixture {
         () -> service.outsideTransaction(this::lockA),
         () -> service.outsideTransaction(() -> blocking.withLock("a", lock -> 1)),
         () -> service.outsideTransaction(() -> service.inReadOnlyTransaction(this::lockA)),
+        service::readSeparately,
+        service::withoutTransaction,
         () -> service.inNewTransaction(service::read),
         () -> service.inNewTransaction(service::optedOut),
         () -> service.outsideTransaction(() -> service.lock(List.of("a", "b"), NO_OP)),

@@ -41,6 +41,7 @@ class DirectLockTest extends JdbcTransactionFixture {
     OWN_BLOCKING_LOCKER,
     MONO,
     FLUX,
+    STREAM,
     REACTIVE_HANDLE
   }
 
@@ -50,13 +51,16 @@ class DirectLockTest extends JdbcTransactionFixture {
     switch (form) {
       case STANDARD_LOCK -> {
         java.util.concurrent.locks.Lock lock = blocking.asLock(key, options);
-        lock.lock();
+        assertThat(lock.tryLock()).isTrue();
         lock.unlock();
       }
       case HANDLE -> blocking.acquire(key, options).close();
       case OWN_BLOCKING_LOCKER -> BlockingLocker.of(locker).withLock(key, options, lock -> 1);
       case MONO -> locker.withLock(key, options, Mono.empty()).block();
       case FLUX -> locker.withLockMany(List.of(key), options, lock -> Flux.empty()).blockLast();
+      case STREAM ->
+          assertThat(locker.withLockMany(List.of(key), options, lock -> Flux.empty()).toStream())
+              .isEmpty();
       case REACTIVE_HANDLE -> locker.acquire(key, options).block().release().block();
     }
   }
@@ -159,6 +163,36 @@ class DirectLockTest extends JdbcTransactionFixture {
   }
 
   @Test
+  void bodyKeepsOnlyItsOwnKeysOfTheTransaction() {
+    assertCommits(
+        () -> {
+          blocking.withLock(List.of("a", "b"), locker.defaults(), lock -> 1);
+          Boolean kept =
+              blocking.withLock(
+                  List.of("b", "c"),
+                  locker.defaults(),
+                  lock -> lock.reactive().releaseAndKeepFor(HOUR).block());
+          assertThat(kept).isTrue();
+        });
+
+    assertThat(List.of("a", "b", "c")).filteredOn(instances::isLocked).containsExactly("b", "c");
+  }
+
+  @Test
+  void scopeAfterTheCommitEndsWithItsBody() {
+    assertCommits(
+        () ->
+            TransactionSynchronizationManager.registerSynchronization(
+                new TransactionSynchronization() {
+                  @Override
+                  public void afterCommit() {
+                    blocking.withLock("a", lock -> 1);
+                    assertThat(isHeld("a")).isFalse();
+                  }
+                }));
+  }
+
+  @Test
   void standardLockDoesNotWaitForItsOwnTransaction() {
     assertCommits(
         () -> {
@@ -247,7 +281,21 @@ class DirectLockTest extends JdbcTransactionFixture {
                       locker.acquire("a").block();
                       time.advanceTimeBy(HOUR);
                     }))
-        .isInstanceOf(LockLostException.class);
+        .isInstanceOf(LockLostException.class)
+        .hasMessageContainingAll("inTransaction cannot commit", "holdUntilCommit(false)");
+  }
+
+  @Test
+  void attachedHandleMayExpireWhileItsOwnerKeepsTheLock() {
+    VirtualTimeScheduler time = startInVirtualTime();
+    Lock owner = locker.acquire("a", LockOptions.of(HOUR)).block();
+
+    assertCommits(
+        () -> {
+          locker.attach(List.of("a"), owner.token(), locker.defaults()).block();
+          time.advanceTimeBy(Duration.ofMinutes(1));
+        });
+    owner.release().block();
   }
 
   @Test
@@ -282,7 +330,21 @@ class DirectLockTest extends JdbcTransactionFixture {
           service.read();
           reader.run();
         });
+    BlockingLock around = blocking.acquire("a", shared);
+    assertCommits(() -> lockAndRelease(Form.MONO, "a", shared));
+    around.close();
     assertRollsBack("a", reader);
+  }
+
+  @Test
+  void nextHolderDoesNotCoverAnEndedLock() {
+    assertRollsBack(
+        "a",
+        () -> {
+          lockAndRelease(Form.HANDLE, "a", locker.defaults());
+          BlockingLock next = blocking.acquire("a");
+          afterCompletion(status -> next.close());
+        });
   }
 
   @Test

@@ -48,6 +48,14 @@ abstract class JdbcTransactionFixture {
     @Transactional(propagation = Propagation.REQUIRES_NEW)
     void separate() {}
 
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.REQUIRES_NEW, readOnly = true)
+    void readSeparately() {}
+
+    @Locked(key = "a")
+    @Transactional(propagation = Propagation.NOT_SUPPORTED)
+    void withoutTransaction() {}
+
     @Locked(key = "a", holdUntilCommit = true)
     void explicit() {}
 

@@ -340,6 +340,22 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
           service.outsideTransaction(evict);
         });
 
-    assertThat(events).containsExactly("put locked", "evict locked", "clear free");
+    assertThat(events).containsExactly("put locked", "evict locked", "evict free", "clear free");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void earlierPutOfTheCallerDoesNotOverrideSuchAWrite(boolean evicts) {
+    Cache prices = new ConcurrentMapCache("prices");
+    Cache deferring = new TransactionAwareCacheDecorator(prices);
+    Runnable change = evicts ? () -> deferring.evict("n") : () -> deferring.put("n", 20);
+
+    service.outsideTransaction(
+        () -> {
+          deferring.put("n", 10);
+          service.lock("a", change);
+        });
+
+    assertThat(prices.get("n", () -> 20)).isEqualTo(20);
   }
 }

@@ -26,8 +26,8 @@ import org.junit.jupiter.api.AfterEach
 import org.junit.jupiter.api.Test
 import org.junit.jupiter.params.ParameterizedTest
 import org.junit.jupiter.params.provider.ValueSource
-import org.springframework.aop.framework.Advised
 import org.reactivestreams.Publisher
+import org.springframework.aop.framework.Advised
 import org.springframework.beans.factory.annotation.Autowired
 import org.springframework.boot.test.context.runner.ApplicationContextRunner
 import org.springframework.core.io.ByteArrayResource
@@ -184,7 +184,13 @@ class ResponseCheckTest {
             body(work().cache()),
             body(events.asFlux().map { it.uppercase() }),
             body(events.asFlux().startWith("hello")),
-            body(events.asFlux().mergeWith(Flux.interval(Duration.ofHours(1)).map { "beat" }).map { it }),
+            body(
+              events
+                .asFlux()
+                .mergeWith(
+                  Flux.interval(Duration.ofHours(1)).map { "beat" },
+                ).map { it },
+            ),
             body(Flux.concat(Mono.just("a"), Mono.just("b"))),
             body(work().flux().share()),
             ok().body(BodyInserters.empty<Any>()),

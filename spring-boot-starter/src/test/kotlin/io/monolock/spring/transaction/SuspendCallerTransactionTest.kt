@@ -35,6 +35,12 @@ class SuspendCallerTransactionTest {
     @Transactional
     open suspend fun pay(work: suspend () -> Unit) = work()
 
+    @Locked(key = "a")
+    open suspend fun lock() = Unit
+
+    @Locked(key = "a", holdUntilCommit = [false])
+    open suspend fun lockSomethingElse() = Unit
+
     @Transactional
     open suspend fun inTransaction(work: suspend () -> Unit) = work()
   }
@@ -101,6 +107,9 @@ class SuspendCallerTransactionTest {
 
     assertThatThrownBy { template.execute { runBlocking { locker.withLock("a") {} } } }
       .hasMessageContaining("cannot commit")
+    assertThatThrownBy { template.execute { runBlocking { accounts.lock() } } }
+      .hasMessageContaining("cannot commit")
+    template.execute { runBlocking { accounts.lockSomethingElse() } }
   }
 
   @Test

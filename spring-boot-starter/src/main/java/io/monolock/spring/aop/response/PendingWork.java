@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.aop.response;
 
-import org.reactivestreams.Processor;
-import org.reactivestreams.Publisher;
 import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.reactivestreams.Processor;
+import org.reactivestreams.Publisher;
 import reactor.core.Fuseable;
 import reactor.core.Scannable;
 import reactor.core.publisher.ConnectableFlux;
@@ -56,7 +56,8 @@ public final class PendingWork {
     }
     if (body instanceof Publisher) {
       // A driver's publisher runs its query. Other reactive libraries also have finished sources.
-      return !(body instanceof Processor || OTHER_LIBRARY.matcher(body.getClass().getName()).lookingAt());
+      return !(body instanceof Processor
+          || OTHER_LIBRARY.matcher(body.getClass().getName()).lookingAt());
     }
     return body instanceof Future<?> future
         ? !future.isDone()
@@ -82,7 +83,11 @@ public final class PendingWork {
   private static boolean mayRelayEvents(Object source) {
     if (!is(source.getClass(), FLOW + "Flow")) {
       return Stream.concat(Stream.of(source), Scannable.from(source).parents())
-          .anyMatch(step -> step instanceof Sinks.Many || step instanceof ConnectableFlux || sourcesOf(step).anyMatch(PendingWork::mayRelayEvents));
+          .anyMatch(
+              step ->
+                  step instanceof Sinks.Many
+                      || step instanceof ConnectableFlux
+                      || sourcesOf(step).anyMatch(PendingWork::mayRelayEvents));
     }
     String name = libraryNameOf(source);
     if (is(source.getClass(), FLOW + "SharedFlow") || name.equals("ChannelAsFlow")) {
@@ -100,7 +105,11 @@ public final class PendingWork {
     return Stream.of(operator)
         .filter(any -> COMBINING.matcher(libraryNameOf(operator)).matches())
         .flatMap(Fields::valuesOf)
-        .flatMap(field -> field instanceof Publisher<?>[] all ? Stream.<Object>of((Object[]) all) : Stream.empty());
+        .flatMap(
+            field ->
+                field instanceof Publisher<?>[] all
+                    ? Stream.<Object>of((Object[]) all)
+                    : Stream.empty());
   }
 
   /** Returns the class name without its package, or nothing for a class of another library. */
