@@ -11,7 +11,6 @@ import java.util.Locale;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.annotation.MergedAnnotation;
 
@@ -23,13 +22,8 @@ final class LockSettings {
 
   private final List<UnaryOperator<LockOptions>> settings;
   private final boolean asksForFencing;
-  private final @Nullable Boolean holdUntilCommit;
 
-  private LockSettings(
-      List<UnaryOperator<LockOptions>> settings,
-      boolean asksForFencing,
-      @Nullable Boolean holdUntilCommit) {
-    this.holdUntilCommit = holdUntilCommit;
+  private LockSettings(List<UnaryOperator<LockOptions>> settings, boolean asksForFencing) {
     this.settings = List.copyOf(settings);
     this.asksForFencing = asksForFencing;
   }
@@ -48,10 +42,6 @@ final class LockSettings {
     return asksForFencing || !options.fenced() || canBeFenced(options, keys)
         ? options
         : options.fenced(false);
-  }
-
-  @Nullable Boolean holdUntilCommit() {
-    return holdUntilCommit;
   }
 
   private static boolean isSemaphore(LockOptions options) {
@@ -81,11 +71,9 @@ final class LockSettings {
     boolean setsPermits = parser.number("permits", LockOptions::permits);
     parser.number("weight", LockOptions::weight);
     parser.flag("fair", LockOptions::fair);
+    parser.flag("holdUntilCommit", LockOptions::holdUntilCommit);
     LockSettings parsed =
-        new LockSettings(
-            parser.settings,
-            locked.getBooleanArray("fenced").length == 1,
-            parser.flag("holdUntilCommit"));
+        new LockSettings(parser.settings, locked.getBooleanArray("fenced").length == 1);
     // Invalid options must fail at startup. Each expression yields at least one key.
     int keys = Math.max(1, locked.getStringArray("keys").length);
     LockOptions options = parsed.applyTo(ANY_DEFAULTS, keys);
@@ -93,7 +81,7 @@ final class LockSettings {
     if (setsPermits || options.shared()) {
       checkWeight(options);
     }
-    if (isSemaphore(options) && Boolean.TRUE.equals(parsed.holdUntilCommit)) {
+    if (isSemaphore(options) && options.holdUntilCommit().orElse(false)) {
       throw new IllegalArgumentException(
           "a permit is released when the method ends; remove holdUntilCommit = true or permits = "
               + options.permits());
@@ -169,15 +157,10 @@ final class LockSettings {
     }
 
     void flag(String attribute, BiFunction<LockOptions, Boolean, LockOptions> option) {
-      Boolean value = flag(attribute);
-      if (value != null) {
-        settings.add(options -> option.apply(options, value));
-      }
-    }
-
-    @Nullable Boolean flag(String attribute) {
       boolean[] values = locked.getBooleanArray(attribute);
-      return isSet(attribute, "true or false", values.length) ? values[0] : null;
+      if (isSet(attribute, "true or false", values.length)) {
+        settings.add(options -> option.apply(options, values[0]));
+      }
     }
 
     /** Reads an attribute or its string form, and returns whether either is set. */

@@ -80,7 +80,7 @@ record LockedMethod(
   }
 
   Declaration declaration() {
-    return new Declaration(name, method, beanClass, settings().holdUntilCommit(), mayBeSkipped);
+    return new Declaration(name, method, beanClass, mayBeSkipped);
   }
 
   LockedDeclaration describe(MergedAnnotation<Locked> annotation) {

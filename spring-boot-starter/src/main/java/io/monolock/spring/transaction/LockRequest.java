@@ -25,14 +25,8 @@ public record LockRequest(
    * A locked method.
    *
    * @param name for messages
-   * @param holdUntilCommit null if the annotation does not set it
    */
-  public record Declaration(
-      String name,
-      Method method,
-      Class<?> beanClass,
-      @Nullable Boolean holdUntilCommit,
-      boolean mayBeSkipped) {}
+  public record Declaration(String name, Method method, Class<?> beanClass, boolean mayBeSkipped) {}
 
   static LockRequest direct(ReactiveLocker locker, Collection<String> keys, LockOptions options) {
     return new LockRequest(locker, LockKeys.of(keys).asSet(), options, null);

@@ -59,9 +59,10 @@ final class TransactionRules {
     Declaration method = request.declaration();
     LockOptions options = request.options();
     boolean transactional = method != null && adviceOf(method) != null;
-    boolean protectsData = transactional || Boolean.TRUE.equals(explicitSetting(method, options));
+    Boolean setting = explicitSetting(options);
+    boolean protectsData = transactional || Boolean.TRUE.equals(setting);
     State retention;
-    if (joined == null || !mayHoldUntilCommit(method, options)) {
+    if (joined == null || !mayHoldUntilCommit(options)) {
       retention = null;
     } else if (protectsData || options.shared()) {
       retention = State.UNTIL_COMMIT;
@@ -69,7 +70,6 @@ final class TransactionRules {
       retention = joined.isReadOnly() ? State.UNTIL_CALLS_END : State.LENDABLE;
     }
     boolean writes = method != null && mayWrite(method) && !options.shared();
-    Boolean setting = explicitSetting(method, options);
     return new Participation(retention, transactional, setting != null ? !setting : !writes);
   }
 
@@ -81,7 +81,7 @@ final class TransactionRules {
     return advice != null
             && !advice.suspends()
             && !isReadOnly(method)
-            && mayHoldUntilCommit(method, options)
+            && mayHoldUntilCommit(options)
         ? managerOf(method).orElse(null)
         : null;
   }
@@ -97,21 +97,19 @@ final class TransactionRules {
   }
 
   /** A permit limits concurrency and protects no data, so a transaction does not keep it. */
-  boolean mayHoldUntilCommit(@Nullable Declaration method, LockOptions options) {
+  boolean mayHoldUntilCommit(LockOptions options) {
     return LockMode.of(options) != LockMode.PERMIT
-        && !Boolean.FALSE.equals(explicitSetting(method, options));
+        && !Boolean.FALSE.equals(explicitSetting(options));
   }
 
-  private @Nullable Boolean explicitSetting(@Nullable Declaration method, LockOptions options) {
-    return (method != null && method.holdUntilCommit() != null)
-        ? method.holdUntilCommit()
-        : options.holdUntilCommit().orElse(holdUntilCommit);
+  private @Nullable Boolean explicitSetting(LockOptions options) {
+    return options.holdUntilCommit().orElse(holdUntilCommit);
   }
 
   /** Warns if the transaction would not cover the work, or the lock would not cover the commit. */
   void warnIfUnsafe(Declaration method, LockOptions options, boolean blocks) {
     Advice advice = adviceOf(method);
-    if (advice != null && advice.order() <= lockOrder && !mayHoldUntilCommit(method, options)) {
+    if (advice != null && advice.order() <= lockOrder && !mayHoldUntilCommit(options)) {
       LOG.warn(
           "{}: the lock may be released before the commit, because the transaction advice has"
               + " order {}. Set the order in @EnableTransactionManagement above {}, or omit it.",

@@ -110,7 +110,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
         nestedManagers::isOuterOnThread);
     TransactionLocks joined = caller.current();
     BlockingLocker.Body<T, E> work =
-        joined == null && rules.mayHoldUntilCommit(request.declaration(), request.options())
+        joined == null && rules.mayHoldUntilCommit(request.options())
             ? CacheWrites.performedAfter(body)
             : body;
     if (caller.isEmpty()) {
@@ -248,7 +248,7 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   private void watch(Lock lock, @Nullable LockRequest request, TransactionLocks joined) {
     Declaration method = request == null ? null : request.declaration();
     if (lock instanceof GrantedLock granted
-        && rules.mayHoldUntilCommit(method, granted.options())
+        && rules.mayHoldUntilCommit(granted.options())
         && (method == null || !rules.suspends(method))) {
       joined.directLocks().watch(granted);
     }

@@ -143,7 +143,6 @@ class LockSettingsTest {
             "onBusy",
             "fallback",
             "interruptOnLoss",
-            "holdUntilCommit",
             "permitsString",
             "weightString"));
     assertThat(attributes).isEqualTo(options);

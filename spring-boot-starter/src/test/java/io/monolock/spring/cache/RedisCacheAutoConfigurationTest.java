@@ -144,6 +144,8 @@ class RedisCacheAutoConfigurationTest {
         .withBean(Prices.class)
         .run(
             context -> {
+              // Opens the reactive connection, which blocks.
+              assertThat(cacheOf(context).retrieve("42").join()).isNull();
               try (var shared = context.getBean(RedisConnectionFactory.class).getConnection()) {
                 var commands = (RedisAsyncCommands<?, ?>) shared.getNativeConnection();
                 redis.command("CLIENT", "PAUSE", "60000", "WRITE");
