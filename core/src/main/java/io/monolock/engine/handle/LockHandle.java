@@ -2,6 +2,7 @@
 package io.monolock.engine.handle;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.stream.Collectors.toUnmodifiableSet;
 
 import io.monolock.Lock;
 import io.monolock.LockLostException;
@@ -13,6 +14,7 @@ import io.monolock.engine.lease.HoldListener;
 import io.monolock.engine.lease.Release;
 import io.monolock.engine.runtime.DirectFlux;
 import io.monolock.engine.runtime.DirectMono;
+import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.SmallSet;
 import io.monolock.engine.runtime.StoreRequest;
@@ -268,7 +270,11 @@ public final class LockHandle implements GrantedLock, HoldListener {
     if (isValid() || (lossUnlessReleased() == null && !remainingMinimumHold().isZero())) {
       return Set.of();
     }
-    return engine.lock().call(hold::keysWithoutEarlierHold);
+    // An enclosing scope may belong to another locker.
+    Set<String> enclosing = EnclosingScope.keysAround(hold.context(), store()::equals);
+    return engine.lock().call(hold::keysWithoutEarlierHold).stream()
+        .filter(key -> !enclosing.contains(key))
+        .collect(toUnmodifiableSet());
   }
 
   @Override

@@ -22,7 +22,8 @@ public interface EnclosingScope extends EnclosingLocks {
     return !Collections.disjoint(keys, keysAround(call, each -> Objects.equals(each, store)));
   }
 
-  private static Set<String> keysAround(ContextView call, Predicate<LockStore> stores) {
+  /** Returns the keys that the scopes around a call hold in the selected stores. */
+  static Set<String> keysAround(ContextView call, Predicate<LockStore> stores) {
     return EnclosingLocks.of(call) instanceof EnclosingScope scope
         ? scope.heldKeys(stores)
         : Set.of();

@@ -28,6 +28,10 @@ import org.springframework.util.ReflectionUtils.MethodFilter;
  */
 final class ImmediateWrites implements RedisCacheManagerBuilderCustomizer, PriorityOrdered {
 
+  /** Absent if the application builds the manager, which may apply the customizers too. */
+  private static final String BOOT_CONFIGURATION =
+      "org.springframework.boot.cache.autoconfigure.RedisCacheConfiguration";
+
   private final ConfigurableListableBeanFactory beans;
   private final RedisConnectionFactory redis;
   private final CacheOperationSource operations =
@@ -46,7 +50,8 @@ final class ImmediateWrites implements RedisCacheManagerBuilderCustomizer, Prior
 
   @Override
   public void customize(RedisCacheManagerBuilder caches) {
-    if (Stream.of(beans.getBeanDefinitionNames()).anyMatch(this::cachesUnderLock)) {
+    if (beans.containsBeanDefinition(BOOT_CONFIGURATION)
+        && Stream.of(beans.getBeanDefinitionNames()).anyMatch(this::cachesUnderLock)) {
       caches.cacheWriter(
           EventLoopGuard.guard(
               RedisCacheWriter.create(redis, writer -> writer.immediateWrites()),

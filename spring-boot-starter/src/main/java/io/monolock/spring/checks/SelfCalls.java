@@ -217,7 +217,9 @@ final class SelfCalls {
     }
     Class<?> helper = classOf(call);
     return !helper.isAssignableFrom(type)
-        && (!LockedAnnotations.annotationsIn(helper).isEmpty()
+        && ((helper.isInterface()
+                && helper.getProtectionDomain().equals(type.getProtectionDomain()))
+            || !LockedAnnotations.annotationsIn(helper).isEmpty()
             || Stream.of(helper.getDeclaredFields())
                 .anyMatch(
                     field -> LOCK_TYPE.matcher(Type.getInternalName(field.getType())).find()));

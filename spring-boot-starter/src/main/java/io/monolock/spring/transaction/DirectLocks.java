@@ -24,7 +24,7 @@ final class DirectLocks {
    * One ended lock prevents the commit, so a loop that releases its locks does not collect them.
    */
   synchronized void watch(GrantedLock lock) {
-    if (locks.isEmpty() || freedKeys(locks.get(locks.size() - 1)).isEmpty()) {
+    if (locks.isEmpty() || locks.get(locks.size() - 1).freedKeys().isEmpty()) {
       locks.add(lock);
     }
   }
@@ -32,7 +32,7 @@ final class DirectLocks {
   /** Fails if one of the locks has ended. */
   synchronized Mono<Void> verify(String transaction) {
     for (GrantedLock lock : locks) {
-      Set<String> freed = freedKeys(lock);
+      Set<String> freed = lock.freedKeys();
       if (!freed.isEmpty()) {
         LockLostException loss = lock.lossUnlessReleased();
         String veto = "The transaction " + transaction + " cannot commit";
@@ -50,15 +50,5 @@ final class DirectLocks {
       }
     }
     return Mono.empty();
-  }
-
-  /** Another holder of a supplied token may refresh the keys after this handle has expired. */
-  private static Set<String> freedKeys(GrantedLock lock) {
-    LockLostException loss = lock.lossUnlessReleased();
-    return loss != null
-            && loss.reason() == LockLostException.Reason.EXPIRED
-            && lock.options().token().isPresent()
-        ? Set.of()
-        : lock.freedKeys();
   }
 }

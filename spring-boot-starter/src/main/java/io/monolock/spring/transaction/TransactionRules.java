@@ -69,7 +69,7 @@ final class TransactionRules {
     } else {
       retention = joined.isReadOnly() ? State.UNTIL_CALLS_END : State.LENDABLE;
     }
-    boolean writes = method != null && mayWrite(method) && !options.shared();
+    boolean writes = method != null && mayStartWritable(method) && !options.shared();
     return new Participation(retention, transactional, setting != null ? !setting : !writes);
   }
 
@@ -86,9 +86,9 @@ final class TransactionRules {
         : null;
   }
 
-  private boolean mayWrite(Declaration method) {
+  private boolean mayStartWritable(Declaration method) {
     Advice advice = adviceOf(method);
-    return advice != null && !isReadOnly(method) && (advice.mayStart() || !advice.suspends());
+    return advice != null && advice.mayStart() && !isReadOnly(method);
   }
 
   private boolean isReadOnly(Declaration method) {
@@ -134,8 +134,7 @@ final class TransactionRules {
     Advice advice = adviceOf(method);
     return advice != null
         && advice.order() > lockOrder
-        && advice.mayStart()
-        && !isReadOnly(method)
+        && mayStartWritable(method)
         && managerOf(method).filter(TransactionRules::isR2dbc).isPresent();
   }
 

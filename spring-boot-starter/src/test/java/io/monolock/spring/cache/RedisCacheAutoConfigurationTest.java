@@ -17,6 +17,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -109,8 +110,12 @@ class RedisCacheAutoConfigurationTest {
 
   static class OwnManager {
     @Bean
-    CacheManager caches(RedisConnectionFactory redis) {
-      return RedisCacheManager.create(redis);
+    CacheManager caches(
+        RedisConnectionFactory redis,
+        ObjectProvider<RedisCacheManagerBuilderCustomizer> customizers) {
+      var builder = RedisCacheManager.builder(redis);
+      customizers.forEach(customizer -> customizer.customize(builder));
+      return builder.build();
     }
   }
 

@@ -93,21 +93,30 @@ class SelfCallsTest {
             });
   }
 
-  static class Guard {
+  interface Guarding {
+    void run(String key, Runnable work);
+  }
+
+  static class Guard implements Guarding {
+    @Override
     @Locked(keys = "#p0")
-    void run(String key, Runnable work) {
+    public void run(String key, Runnable work) {
       work.run();
     }
   }
 
   static class UnderGuard {
-    @Autowired Guard guard;
+    @Autowired Guarding guard;
 
     @Locked(keys = "'order:' + #p0")
     public void pay(int id) {}
 
     public void payGuarded(int id) {
       guard.run("order:" + id, () -> pay(id));
+    }
+
+    public void payUnder(Guard other, int id) {
+      other.run("order:" + id, () -> pay(id));
     }
   }
 

@@ -18,7 +18,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -334,6 +336,24 @@ class DirectLockTest extends JdbcTransactionFixture {
     assertCommits(() -> lockAndRelease(Form.MONO, "a", shared));
     around.close();
     assertRollsBack("a", reader);
+  }
+
+  @Test
+  void enclosingReaderOfAnotherLockerCoversToo() {
+    var builder = new AtomicReference<Supplier<ReactiveLocker.Builder>>();
+    start(context -> builder.set(() -> context.getBean(ReactiveLocker.Builder.class)));
+    ReactiveLocker other = builder.get().get().build();
+    LockOptions shared = locker.defaults().shared(true);
+
+    BlockingLocker.of(other)
+        .withLock(
+            "a",
+            shared,
+            lock -> {
+              assertCommits(() -> lockAndRelease(Form.HANDLE, "a", shared));
+              return 1;
+            });
+    other.close().block();
   }
 
   @Test
