@@ -22,6 +22,7 @@ import org.springframework.asm.Handle;
 import org.springframework.asm.MethodVisitor;
 import org.springframework.asm.Opcodes;
 import org.springframework.asm.SpringAsmInfo;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.core.io.Resource;
 import org.springframework.core.io.support.PathMatchingResourcePatternResolver;
 
@@ -94,6 +95,10 @@ class LinkageTest {
     if (reference.source().endsWith("/Jedis6Settings")
         && membersOf("redis/clients/jedis/SslOptions").isEmpty()) {
       return false; // It handles the linkage error on Jedis 5, which ConnectionTest checks.
+    }
+    if (reference.source().endsWith("/ImmediateWrites")
+        && SpringBootVersion.getVersion().startsWith("3.")) {
+      return false; // It implements an interface of Spring Boot 4, so Boot 3.5 cannot load it.
     }
     Set<String> available = membersOf(reference.owner()).keySet();
     return available.isEmpty()
