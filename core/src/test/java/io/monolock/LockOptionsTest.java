@@ -41,6 +41,7 @@ class LockOptionsTest {
           Map.entry("finishOnCancel", true),
           Map.entry("permits", 3),
           Map.entry("weight", 2),
+          Map.entry("holdUntilCommit", false),
           Map.entry("fair", true));
 
   static Stream<Method> withers() {
@@ -130,6 +131,7 @@ class LockOptionsTest {
                 Map.entry("finishOnCancel", false),
                 Map.entry("permits", 1),
                 Map.entry("weight", 1),
+                Map.entry("holdUntilCommit", ""),
                 Map.entry("fair", false)));
   }
 

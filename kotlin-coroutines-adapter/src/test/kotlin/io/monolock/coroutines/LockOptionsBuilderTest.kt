@@ -45,6 +45,7 @@ class LockOptionsBuilderTest {
       Setting(LockOptionsBuilder::permits, 5),
       Setting(LockOptionsBuilder::weight, 3),
       Setting(LockOptionsBuilder::fair, true),
+      Setting(LockOptionsBuilder::holdUntilCommit, false),
     )
 
   private val withers: List<Method> =
