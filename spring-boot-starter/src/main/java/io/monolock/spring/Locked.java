@@ -412,7 +412,7 @@ public @interface Locked {
    *   <li>A direct call, except {@code withLock} and {@code tryWithLock} of the auto-configured
    *       {@code BlockingLocker}, a call on another locker, and an asynchronous method in a
    *       blocking transaction wait until the transaction ends. The transaction must not wait for
-   *       such a call.
+   *       such a call. In that case, {@code lock()} of the bean's standard locks fails instead.
    *   <li>A concurrent reactive call waits for the running call. Two readers run together.
    *   <li>A call within an earlier call's {@link #holdAtLeast} finds the key busy.
    *   <li>A call from an {@code AFTER_COMMIT} listener acquires the lock again, because the
@@ -442,9 +442,10 @@ public @interface Locked {
    *       borrow the lock while the transaction is suspended. They must run in no transaction or a
    *       read-only one, be readers, or set this attribute to {@code false}. A borrower cannot see
    *       the suspended transaction's writes.
-   *   <li>These calls never borrow: {@code acquire}, {@code asLock}, and a locked method that is a
-   *       {@code Transactional} writer or sets this attribute to {@code true}. Nor does a call that
-   *       needs {@code holdAtLeast}, its own owner token or a fencing token that the lock lacks.
+   *   <li>These calls never borrow: {@code acquire}, {@code asLock}, a call that sets this
+   *       attribute to {@code true}, and a method that can start a writable transaction, unless it
+   *       is a reader or sets {@code false}. Nor does a call that needs {@code holdAtLeast}, its
+   *       own owner token or a fencing token that the lock lacks.
    * </ul>
    *
    * <p>The lock lasts until the last write of a transaction-aware cache, if there is one:
@@ -457,7 +458,9 @@ public @interface Locked {
    *       write is added during the commit, as by a JPA entity listener, that applies to every
    *       callback.
    *   <li>A method that joins no transaction, as with {@code REQUIRES_NEW}, performs its cache
-   *       writes before its release, instead of leaving them to the caller's commit.
+   *       writes before its release, unless it has a permit or sets {@code false}. The caller's
+   *       commit repeats its evictions, and evicts its new entries if the caller has an earlier put
+   *       in that cache.
    * </ul>
    *
    * <p>After a deadlock, the exception names the keys that the caller's transaction and enclosing

@@ -50,7 +50,9 @@ final class ImmediateWrites implements RedisCacheManagerBuilderCustomizer, Prior
 
   @Override
   public void customize(RedisCacheManagerBuilder caches) {
-    if (beans.containsBeanDefinition(BOOT_CONFIGURATION)
+    if (Stream.of(beans.getBeanDefinitionNames())
+            .anyMatch(
+                bean -> BOOT_CONFIGURATION.equals(beans.getBeanDefinition(bean).getBeanClassName()))
         && Stream.of(beans.getBeanDefinitionNames()).anyMatch(this::cachesUnderLock)) {
       caches.cacheWriter(
           EventLoopGuard.guard(

@@ -28,8 +28,10 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
 import org.springframework.asm.ClassReader;
 import org.springframework.asm.Type;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.env.PropertyResolver;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
@@ -69,23 +71,27 @@ final class SelfCalls {
   private final Class<?> type;
   private final Map<Method, LockedDeclaration> locked;
   private final PropertyResolver properties;
+  private final ConfigurableListableBeanFactory beans;
   private final Map<Class<?>, Map<String, Executable>> members = new HashMap<>();
   private final Map<Class<?>, ClassReader> classFiles = new HashMap<>();
   private final Map<Code, List<Call>> calls = new HashMap<>();
 
-  private SelfCalls(LockedClass locked, PropertyResolver properties) {
+  private SelfCalls(
+      LockedClass locked, PropertyResolver properties, ConfigurableListableBeanFactory beans) {
     this.type = locked.type();
     this.locked = locked.methods();
     this.properties = properties;
+    this.beans = beans;
   }
 
-  static List<Refusal> check(LockedClass locked, PropertyResolver properties) {
+  static List<Refusal> check(
+      LockedClass locked, PropertyResolver properties, ConfigurableListableBeanFactory beans) {
     // A generated proxy or a lambda is described by its interface, and has no bytecode to read.
     if (locked.methods().values().stream().noneMatch(it -> it.beanClass() == locked.type())) {
       return List.of();
     }
     try {
-      return new SelfCalls(locked, properties)
+      return new SelfCalls(locked, properties, beans)
           .callersByLockedMethod().entrySet().stream()
               .map(found -> refusal(found.getKey(), found.getValue()))
               .toList();
@@ -216,13 +222,21 @@ final class SelfCalls {
       return false;
     }
     Class<?> helper = classOf(call);
+    Stream<String> implementations =
+        helper.isInterface()
+            ? Stream.of(beans.getBeanNamesForType(helper, true, false))
+            : Stream.empty();
     return !helper.isAssignableFrom(type)
-        && ((helper.isInterface()
-                && helper.getProtectionDomain().equals(type.getProtectionDomain()))
-            || !LockedAnnotations.annotationsIn(helper).isEmpty()
-            || Stream.of(helper.getDeclaredFields())
-                .anyMatch(
-                    field -> LOCK_TYPE.matcher(Type.getInternalName(field.getType())).find()));
+        && (takesLocks(helper)
+            || implementations
+                .map(name -> AutoProxyUtils.determineTargetClass(beans, name))
+                .anyMatch(bean -> bean != null && takesLocks(ClassUtils.getUserClass(bean))));
+  }
+
+  private static boolean takesLocks(Class<?> helper) {
+    return !LockedAnnotations.annotationsIn(helper).isEmpty()
+        || Stream.of(helper.getDeclaredFields())
+            .anyMatch(field -> LOCK_TYPE.matcher(Type.getInternalName(field.getType())).find());
   }
 
   private Class<?> classOf(Call call) {

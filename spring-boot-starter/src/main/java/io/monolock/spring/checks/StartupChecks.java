@@ -179,7 +179,7 @@ final class StartupChecks
     DeclarationSource lock = requireNonNull(advisor);
     LockedClass locked = lock.describe(type);
     List<Refusal> refusals = new ArrayList<>(UnmatchedMethods.check(locked));
-    refusals.addAll(SelfCalls.check(locked, environment));
+    refusals.addAll(SelfCalls.check(locked, environment, beans));
     for (LockedDeclaration method : locked.methods().values()) {
       Stream.of(
               LateWork.check(method),

@@ -127,6 +127,20 @@ class SelfCallsTest {
         .run(context -> assertThat(context).hasNotFailed());
   }
 
+  static class WithoutLock implements Guarding {
+    @Override
+    public void run(String key, Runnable work) {
+      work.run();
+    }
+  }
+
+  @Test
+  void helperThatTakesNoLockIsNoExcuse() {
+    assertThat(Startups.refusals(runner.withUserConfiguration(WithoutLock.class, UnderGuard.class)))
+        .contains("UnderGuard.payGuarded()")
+        .doesNotContain("payUnder");
+  }
+
   static class OtherLocks {
     @Locked(keys = "'order:' + #p0")
     void order(int id) {

@@ -358,4 +358,17 @@ class TransactionAwareCacheTest extends JdbcTransactionFixture {
 
     assertThat(prices.get("n", () -> 20)).isEqualTo(20);
   }
+
+  @Test
+  void earlierPutInAnotherCacheEvictsNothing() {
+    Cache receipts = new ConcurrentMapCache("receipts");
+
+    service.outsideTransaction(
+        () -> {
+          cache.put("n", 10);
+          service.lock("a", () -> new TransactionAwareCacheDecorator(receipts).put("n", 20));
+        });
+
+    assertThat(receipts.get("n", Integer.class)).isEqualTo(20);
+  }
 }
