@@ -2,6 +2,7 @@
 package io.monolock.migration.rollout;
 
 import static io.monolock.migration.rollout.Jobs.trigger;
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -35,7 +36,7 @@ class AdaptersInTransactionTest {
   }
 
   private static void lockAndUnlock(Lock lock) {
-    lock.lock();
+    assertThat(lock.tryLock()).isTrue();
     lock.unlock();
   }
 
