@@ -10,6 +10,8 @@ import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
+import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.NettyCustomizer;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
@@ -21,6 +23,9 @@ import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -89,6 +94,32 @@ class ClientShutdownTest {
         RedisClusterClient.create(cluster.uris().stream().map(RedisURI::create).toList());
 
     assertHeldKeyIsReported(client, RedisLockStore.create(client));
+  }
+
+  /** A shutdown does not wait for event loops that another client uses, as with Sentinel. */
+  @Test
+  void heldKeyIsReportedBeforeTheEventLoopAnnouncesTheDisconnect() {
+    NettyCustomizer withoutDisconnects =
+        new NettyCustomizer() {
+          @Override
+          public void afterChannelInitialized(Channel channel) {
+            channel
+                .pipeline()
+                .addFirst(
+                    new ChannelInboundHandlerAdapter() {
+                      @Override
+                      public void channelInactive(ChannelHandlerContext context) {}
+                    });
+          }
+        };
+    ClientResources shared = ClientResources.builder().nettyCustomizer(withoutDisconnects).build();
+    try {
+      RedisClient client = RedisClient.create(shared, lockers.closing(RedisServer.start()).uri());
+
+      assertHeldKeyIsReported(client, RedisLockStore.create(client));
+    } finally {
+      shared.shutdown().awaitUninterruptibly();
+    }
   }
 
   private static void loseReplyToGrant(

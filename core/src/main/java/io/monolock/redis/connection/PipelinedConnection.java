@@ -18,6 +18,7 @@ import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -101,6 +102,9 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
             ? new UntracedCommands(lettuce, handler.getChannelWriter())
             : lettuce.async();
     lettuce.addListener(this);
+    if (lettuce instanceof RedisChannelHandler<?, ?> handler) {
+      handler.registerCloseables(new ArrayList<>(), this::onClosed);
+    }
     CompletionStage<Void> unused = link.moving.thenRun(this::retireAsLost);
   }
 
@@ -340,13 +344,17 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
     return inFlight.get() > 0 && aliveAt - since <= 0 && !heldCalls.wasBlockedAfter(since);
   }
 
+  /** The client's shutdown waits for its closeables, but may return before the disconnect event. */
+  private void onClosed() {
+    if (!isClosedByStore) {
+      observers.forEach(ConnectionEvents::onClosedExternally);
+    }
+  }
+
   @Override
   public void onRedisDisconnected(RedisChannelHandler<?, ?> lost) {
     if (lost.isClosed()) {
-      // Closed by this class, or by the client's shutdown.
-      if (!closing.getAndSet(true)) {
-        observers.forEach(ConnectionEvents::onClosedExternally);
-      }
+      onClosed(); // A wrapped connection has no closeables.
       ended.complete(null);
     } else {
       // A client of our own, as for a cluster, ends only with the application's event loops.
