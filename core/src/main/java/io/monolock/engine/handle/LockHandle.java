@@ -52,6 +52,8 @@ public final class LockHandle implements GrantedLock, HoldListener {
   /** The server request that has acquired the lock. */
   private final @Nullable LockedRequest request;
 
+  private volatile @Nullable Runnable onReleaseCall;
+
   // Guarded by the engine lock.
   private final SmallSet<GuardedSubscriber<?>> bodies = new SmallSet<>();
   private @Nullable GuardedSubscriber<?> owningBody;
@@ -169,6 +171,10 @@ public final class LockHandle implements GrantedLock, HoldListener {
 
   @Override
   public Mono<Boolean> release() {
+    Runnable action = onReleaseCall;
+    if (action != null) {
+      action.run();
+    }
     return release(engine.commandTimeout());
   }
 
@@ -286,6 +292,11 @@ public final class LockHandle implements GrantedLock, HoldListener {
   @Override
   public Duration remainingMinimumHold() {
     return engine.lock().call(hold::remainingMinimumHold);
+  }
+
+  @Override
+  public void onReleaseCall(Runnable action) {
+    onReleaseCall = action;
   }
 
   // Called under the engine lock

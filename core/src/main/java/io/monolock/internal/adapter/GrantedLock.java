@@ -26,4 +26,7 @@ public interface GrantedLock extends Lock {
 
   /** Returns what is left of the minimum hold, or zero. */
   Duration remainingMinimumHold();
+
+  /** Sets an action that each call of {@link #release} runs on its own thread. */
+  void onReleaseCall(Runnable action);
 }

@@ -80,6 +80,11 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     return context != null && context.getSynchronizations() != null;
   }
 
+  /** Returns whether the calling thread is in a blocking transaction. */
+  public boolean enclosesThread() {
+    return TransactionSynchronizationManager.isActualTransactionActive();
+  }
+
   void listenTo(ConfigurableTransactionManager manager) {
     // Copied, because the application may have set an immutable collection.
     var listeners =
@@ -88,8 +93,12 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
     TransactionExecutionListener own =
         manager instanceof PlatformTransactionManager ? commitGuard : commits;
     if (!listeners.contains(own)) {
-      if (manager instanceof PlatformTransactionManager && BatchRepository.isPresent()) {
-        listeners.add(new BatchInterrupts()); // First, because the guard may throw.
+      if (manager instanceof PlatformTransactionManager) {
+        // First, because the guard may throw.
+        listeners.add(new BeginTimes());
+        if (BatchRepository.isPresent()) {
+          listeners.add(new BatchInterrupts());
+        }
       }
       listeners.add(own);
       listeners.add(nestedManagers.listenerFor(manager));
@@ -228,20 +237,43 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
           CallerTransactions reactive = ReactiveSynchronization.ofSubscriber(context, commits);
           CallerTransactions caller =
               reactive.isEmpty() ? BlockingSynchronization.ofThread(warnings) : reactive;
-          if (caller.isEmpty() || (request != null && !reactive.isEmpty())) {
+          if (request != null && !reactive.isEmpty()) {
             return acquisition;
           }
           Mono<Lock> explained =
-              request != null
+              request != null || caller.isEmpty()
                   ? acquisition
                   : acquisition.onErrorMap(LockNotAcquiredException.class, caller::explain);
           TransactionLocks joined = caller.current();
-          return joined != null
-                  && !joined.isReadOnly()
-                  && (!reactive.isEmpty() || AwaitedSubscriptions.isAwaited(context))
-              ? explained.doOnNext(lock -> watch(lock, request, joined))
+          if (joined != null
+              && !joined.isReadOnly()
+              && (!reactive.isEmpty() || AwaitedSubscriptions.isAwaited(context))) {
+            return explained.doOnNext(lock -> watch(lock, request, joined));
+          }
+          return request == null && reactive.isEmpty()
+              ? explained.doOnNext(this::watchRelease)
               : explained;
         });
+  }
+
+  /**
+   * A thread that releases a lock from another thread has waited for it in some way, such as
+   * through a future. If its transaction was running at the grant, the lock was taken in it.
+   */
+  private void watchRelease(Lock lock) {
+    long grantedAt = System.nanoTime();
+    Thread receiver = Thread.currentThread();
+    if (lock instanceof GrantedLock granted) {
+      granted.onReleaseCall(
+          () -> {
+            if (!receiver.equals(Thread.currentThread()) && BeginTimes.beganBefore(grantedAt)) {
+              TransactionLocks joined = BlockingSynchronization.ofThread(warnings).current();
+              if (joined != null && !joined.isReadOnly()) {
+                watch(lock, null, joined);
+              }
+            }
+          });
+    }
   }
 
   /** Under runBlocking, a locked suspend function runs in the thread's blocking transaction. */

@@ -44,7 +44,9 @@ class DirectLockTest extends JdbcTransactionFixture {
     MONO,
     FLUX,
     STREAM,
-    REACTIVE_HANDLE
+    REACTIVE_HANDLE,
+    HANDLE_FROM_FUTURE,
+    HANDLE_FROM_OTHER_THREAD
   }
 
   private final List<Integer> outcomes = new ArrayList<>();
@@ -64,6 +66,16 @@ class DirectLockTest extends JdbcTransactionFixture {
           assertThat(locker.withLockMany(List.of(key), options, lock -> Flux.empty()).toStream())
               .isEmpty();
       case REACTIVE_HANDLE -> locker.acquire(key, options).block().release().block();
+      case HANDLE_FROM_FUTURE ->
+          locker.acquire(key, options).toFuture().join().release().toFuture().join();
+      case HANDLE_FROM_OTHER_THREAD -> {
+        Lock lock =
+            Mono.defer(() -> locker.acquire(key, options))
+                .subscribeOn(Schedulers.parallel())
+                .block();
+        service.inNewTransaction(NO_OP);
+        lock.release().block();
+      }
     }
   }
 
@@ -241,6 +253,29 @@ class DirectLockTest extends JdbcTransactionFixture {
           afterCompletion(status -> inside.close());
         });
     around.close();
+  }
+
+  @Test
+  void lockFromAFutureCountsOnlyIfItWasGrantedAndEndedInTheTransaction() {
+    Lock earlier = locker.acquire("a").toFuture().join();
+
+    assertCommits(
+        () -> {
+          earlier.release().block();
+          Mono<Boolean> release = locker.acquire("b").toFuture().join().release();
+          afterCompletion(status -> release.block());
+          locker.acquire("c").flatMap(Lock::release).toFuture().join();
+        });
+  }
+
+  @Test
+  void detachedSubscriptionThatRunsOnTheCallingThreadCommits() {
+    startInVirtualTime();
+    List<Boolean> released = new ArrayList<>();
+
+    assertCommits(() -> locker.acquire("a").flatMap(Lock::release).subscribe(released::add));
+
+    assertThat(released).containsExactly(true);
   }
 
   @Test
