@@ -241,10 +241,11 @@ public @interface Locked {
    * <p><b>The fallback runs without the lock, while another process may hold the key.</b> The
    * method's argument validation, Spring Security's interceptors and the application's aspects
    * apply to it, and see a call of this method. Its result is not validated. Caches, retries and
-   * meters inside the lock do not apply. Of its own annotations, only {@code @Transactional} has an
-   * effect. Without that, a fallback for an outage gets this method's transaction, unless it is a
-   * plain function in place of a suspend function. Advice outside the lock, such as
-   * {@code @Retryable}, sees its result.
+   * meters inside the lock do not apply. Its own security and aspect annotations apply next, and so
+   * does its own {@code @Transactional}. Without that, a fallback for an outage gets this method's
+   * transaction. One for a busy lock gets its class's, unless that is read-only or the caller has a
+   * transaction. A plain function in place of a suspend function gets neither. Advice outside the
+   * lock, such as {@code @Retryable}, sees its result.
    *
    * <p>The application fails at startup if the method is missing or does not fit, if it takes
    * another exception type, or if it handles a busy lock although {@link #onBusy} is {@link

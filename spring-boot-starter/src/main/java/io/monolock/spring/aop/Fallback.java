@@ -15,14 +15,11 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
-import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
-import org.springframework.core.annotation.MergedAnnotations;
-import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import reactor.core.publisher.Mono;
 
 /** A method that runs in place of one locked method, for one type of acquisition failure. */
@@ -31,26 +28,18 @@ final class Fallback {
   private static final Logger LOG = LoggerFactory.getLogger(Fallback.class);
   private static final long WARNING_INTERVAL = SECONDS.toNanos(10);
 
-  /** By name, because spring-tx is optional. */
-  private static final List<String> TRANSACTIONAL =
-      List.of(
-          "org.springframework.transaction.annotation.Transactional",
-          "jakarta.transaction.Transactional");
-
   private final SourceSignature signature;
   private final Class<?> handled;
-  private final boolean transactional;
+  private final FallbackAnnotations annotations;
   private final int exceptionIndex;
   private final List<ValueParameter> conversions;
   private final Map<Method, Optional<ValueParameter>> boxedResults = new ConcurrentHashMap<>();
   private final AtomicLong nextWarning = new AtomicLong(System.nanoTime());
 
-  Fallback(SourceSignature signature, List<ValueParameter> ofLocked) {
+  Fallback(SourceSignature signature, Method locked, List<ValueParameter> ofLocked) {
     this.signature = signature;
     this.handled = signature.lastParameter();
-    MergedAnnotations annotations =
-        MergedAnnotations.from(signature.method(), SearchStrategy.TYPE_HIERARCHY);
-    this.transactional = TRANSACTIONAL.stream().anyMatch(annotations::isPresent);
+    this.annotations = FallbackAnnotations.of(signature, locked);
     this.exceptionIndex = signature.parameters().size() - 1;
     List<ValueParameter> own = KotlinBridge.convertedFor(signature.method(), signature.beanClass());
     this.conversions =
@@ -67,9 +56,8 @@ final class Fallback {
     return handled == LockStoreException.class;
   }
 
-  /** Returns whether the fallback itself declares a transaction, and not only its class. */
-  boolean isTransactional() {
-    return transactional;
+  FallbackAnnotations annotations() {
+    return annotations;
   }
 
   boolean suspends() {
@@ -88,18 +76,18 @@ final class Fallback {
                 && !failure.reason().withholdsGrants()));
   }
 
+  /** Calls the fallback itself, with the arguments that {@link #argumentsFor} has returned. */
+  @Nullable Object invoke(@Nullable Object bean, @Nullable Object[] arguments) throws Throwable {
+    return AopUtils.invokeJoinpointUsingReflection(
+        withoutProxies(bean), signature.method(), arguments);
+  }
+
   /** Returns the result in the form that the rest of the call would have returned. */
-  @Nullable Object invoke(
-      LockedMethod locked, MethodInvocation call, @Nullable Object[] arguments, Throwable error)
-      throws Throwable {
-    log(locked, error);
-    Object result =
-        AopUtils.invokeJoinpointUsingReflection(
-            withoutProxies(call.getThis()), signature.method(), arguments(arguments, error));
+  @Nullable Object resultFor(LockedMethod locked, Method called, @Nullable Object result) {
     if (locked.result() == ResultType.SUSPENDED && !suspends()) {
       return Mono.justOrEmpty(result);
     }
-    return locked.result() == ResultType.BLOCKING ? boxedFor(call.getMethod(), result) : result;
+    return locked.result() == ResultType.BLOCKING ? boxedFor(called, result) : result;
   }
 
   private @Nullable Object boxedFor(Method called, @Nullable Object result) {
@@ -109,7 +97,7 @@ final class Fallback {
         .orElse(result);
   }
 
-  private @Nullable Object[] arguments(@Nullable Object[] given, Throwable error) {
+  @Nullable Object[] argumentsFor(@Nullable Object[] given, Throwable error) {
     Method method = signature.method();
     @Nullable Object[] arguments = Arrays.copyOf(given, method.getParameterCount());
     for (ValueParameter parameter : conversions) {
@@ -131,7 +119,7 @@ final class Fallback {
         : bean;
   }
 
-  private void log(LockedMethod locked, Throwable error) {
+  void log(LockedMethod locked, Throwable error) {
     String format = "{} runs its fallback: {}";
     long now = System.nanoTime();
     long next = nextWarning.get();

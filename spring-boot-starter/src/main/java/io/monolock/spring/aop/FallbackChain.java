@@ -8,7 +8,6 @@ import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +25,8 @@ import org.springframework.validation.beanvalidation.MethodValidationInterceptor
  * in their usual order. The advice outside the lock has already run.
  *
  * <p>The advice sees a call of the locked method, whose annotations and arguments it expects. Each
- * proxy gets an invocation of its own, as in a regular call.
+ * proxy gets an invocation of its own, as in a regular call. The guards that the fallback's own
+ * annotations select come last, and see a call of the fallback.
  */
 final class FallbackChain {
 
@@ -34,8 +34,15 @@ final class FallbackChain {
   private final Fallback fallback;
   private final MethodInvocation call;
   private final Throwable error;
+  private final boolean callerHasTransaction;
 
-  FallbackChain(LockedMethod locked, Fallback fallback, MethodInvocation call, Throwable error) {
+  FallbackChain(
+      LockedMethod locked,
+      Fallback fallback,
+      MethodInvocation call,
+      Throwable error,
+      boolean callerHasTransaction) {
+    this.callerHasTransaction = callerHasTransaction;
     this.locked = locked;
     this.fallback = fallback;
     this.call = call;
@@ -52,17 +59,59 @@ final class FallbackChain {
       @Nullable Object bean, @Nullable Object target, @Nullable Object[] arguments)
       throws Throwable {
     if (!(bean instanceof Advised proxy)) {
-      return fallback.invoke(locked, call, arguments, error);
+      fallback.log(locked, error);
+      Object result =
+          runOwnGuardsOf(
+              RedirectedInvocation.proxyOf(call),
+              call.getThis(),
+              fallback.argumentsFor(arguments, error));
+      return fallback.resultFor(locked, call.getMethod(), result);
     }
-    Object inner = target == null ? null : AopProxyUtils.getSingletonTarget(target);
     return new Invocation(
             proxy,
             requireNonNullElse(target, proxy),
             call.getMethod(),
             arguments,
             advisorsOf(proxy),
-            admitted -> runAdviceOf(target, inner, admitted.getArguments()))
+            admitted -> runAdviceOf(target, targetOf(target), admitted.getArguments()))
         .proceed();
+  }
+
+  private @Nullable Object runOwnGuardsOf(
+      @Nullable Object bean, @Nullable Object target, @Nullable Object[] arguments)
+      throws Throwable {
+    List<Class<?>> annotations = fallback.annotations().own();
+    if (annotations.isEmpty() || !(bean instanceof Advised proxy)) {
+      return fallback.invoke(call.getThis(), arguments);
+    }
+    Object receiver = requireNonNullElse(target, proxy);
+    Stream<Advisor> guards =
+        Stream.of(proxy.getAdvisors())
+            .filter(advisor -> guards(advisor, fallback.method(), proxy))
+            .filter(
+                advisor ->
+                    FallbackGuards.reads(advisor, annotations)
+                        || Invocation.interceptors(
+                                List.of(advisor), proxy, call.getMethod(), receiver.getClass())
+                            .isEmpty());
+    return new Invocation(
+            proxy,
+            receiver,
+            fallback.method(),
+            arguments,
+            Stream.concat(Stream.of(ExposeInvocationInterceptor.ADVISOR), guards).toList(),
+            admitted -> runOwnGuardsOf(target, targetOf(target), admitted.getArguments()))
+        .proceed();
+  }
+
+  private static @Nullable Object targetOf(@Nullable Object bean) {
+    return bean == null ? null : AopProxyUtils.getSingletonTarget(bean);
+  }
+
+  private static boolean guards(Advisor advisor, Method method, Advised proxy) {
+    return !(advisor instanceof LockedAdvisor)
+        && FallbackGuards.isGuard(advisor.getAdvice())
+        && !FallbackGuards.mayImplement(method, advisor.getAdvice(), proxy);
   }
 
   private List<Advisor> advisorsOf(Advised proxy) {
@@ -70,18 +119,16 @@ final class FallbackChain {
     Advisor[] all = proxy.getAdvisors();
     boolean isInsideLock = Stream.of(all).noneMatch(LockedAdvisor.class::isInstance);
     for (Advisor advisor : all) {
-      Advice advice = advisor.getAdvice();
       if (advisor instanceof LockedAdvisor) {
         isInsideLock = true;
-      } else if (FallbackGuards.isTransaction(advice)) {
-        if (fallback.isTransactional()) {
+      } else if (FallbackGuards.isTransaction(advisor.getAdvice())) {
+        if (fallback.annotations().isTransactional()
+            || (isInsideLock && usesTransactionOfClass())) {
           chosen.add(showingFallback(advisor, proxy));
-        } else if (isInsideLock && inheritsTransaction()) {
-          chosen.add(advisor);
+        } else if (isInsideLock && fallback.handlesOutage() && canUseTransactionOfMethod()) {
+          chosen.add(advisor); // It does the method's work.
         }
-      } else if (isInsideLock
-          && FallbackGuards.isGuard(advice)
-          && !FallbackGuards.mayImplement(call.getMethod(), advice, proxy)) {
+      } else if (isInsideLock && guards(advisor, call.getMethod(), proxy)) {
         chosen.add(advisor);
       }
     }
@@ -89,12 +136,22 @@ final class FallbackChain {
   }
 
   /**
-   * A fallback for an outage does the method's work. A plain function cannot use the transaction of
-   * a suspend function, which would also take it off the caller's dispatcher.
+   * A caller's transaction covers the fallback already, and would have to roll back if the fallback
+   * only threw another exception for a busy lock.
    */
-  private boolean inheritsTransaction() {
-    return fallback.handlesOutage()
-        && (locked.result() != ResultType.SUSPENDED || fallback.suspends());
+  private boolean usesTransactionOfClass() {
+    return fallback.annotations().classWrites()
+        && !fallback.handlesOutage()
+        && !callerHasTransaction
+        && canUseTransactionOfMethod();
+  }
+
+  /**
+   * A plain function cannot use the transaction of a suspend function, which would also take it off
+   * the caller's dispatcher.
+   */
+  private boolean canUseTransactionOfMethod() {
+    return locked.result() != ResultType.SUSPENDED || fallback.suspends();
   }
 
   /** Lets an advisor see the fallback instead of the method, so that it reads its annotations. */

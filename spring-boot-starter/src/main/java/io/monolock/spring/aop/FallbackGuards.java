@@ -7,7 +7,9 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.springframework.aop.Advisor;
 import org.springframework.aop.IntroductionInterceptor;
+import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.aspectj.AbstractAspectJAdvice;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.AopUtils;
@@ -21,6 +23,7 @@ import org.springframework.validation.beanvalidation.MethodValidationInterceptor
 final class FallbackGuards {
 
   private static final String SECURITY = "org.springframework.security.";
+  private static final String JSR_250_SECURITY = "jakarta.annotation.security.";
   private static final String TRANSACTION = "org.springframework.transaction.";
 
   /** Their caches, retries and meters would take the fallback's result for the method's. */
@@ -37,6 +40,20 @@ final class FallbackGuards {
             || advice instanceof RetryPlacement.ConditionalRetry
             || advice instanceof ResponseCheck
             || LIBRARIES.stream().anyMatch(library -> isFrom(library, advice)));
+  }
+
+  /** Returns whether a guard may decide by one of these annotations, and not only by the call. */
+  static boolean reads(Advisor guard, List<Class<?>> annotations) {
+    if (isFrom(SECURITY, guard.getAdvice())) {
+      return annotations.stream()
+          .map(Class::getName)
+          .anyMatch(name -> name.startsWith(SECURITY) || name.startsWith(JSR_250_SECURITY));
+    }
+    // Pointcuts have no common accessor, but print their annotation, expression and parameters.
+    return guard instanceof PointcutAdvisor selective
+        && Stream.of(selective.getPointcut().toString().split("\\W"))
+            .anyMatch(
+                word -> annotations.stream().map(Class::getSimpleName).anyMatch(word::equals));
   }
 
   static boolean isTransaction(Advice advice) {

@@ -64,7 +64,9 @@ final class FallbackReader {
     FallbackReader reader = new FallbackReader(name, locked);
     List<SourceSignature> chosen = reader.chooseAll();
     chosen.forEach(fallback -> reader.check(fallback, result, mayBeSkipped));
-    return chosen.stream().map(fallback -> new Fallback(fallback, arguments.parameters())).toList();
+    return chosen.stream()
+        .map(fallback -> new Fallback(fallback, locked.method(), arguments.parameters()))
+        .toList();
   }
 
   private List<SourceSignature> chooseAll() {

@@ -48,11 +48,13 @@ final class LockedCall {
     this.cancellation = cancellation.apply(options);
   }
 
-  private LockedCall(LockedCall original, Fallback fallback, Throwable error) {
+  private LockedCall(
+      LockedCall original, Fallback fallback, Throwable error, boolean callerHasTransaction) {
     this.method = original.method;
     this.invocation =
         RedirectedInvocation.endingIn(
-            rest -> new FallbackChain(method, fallback, rest, error).run(), original.invocation);
+            rest -> new FallbackChain(method, fallback, rest, error, callerHasTransaction).run(),
+            original.invocation);
     this.fallback = fallback;
     this.locker = original.locker;
     this.keys = original.keys;
@@ -94,14 +96,14 @@ final class LockedCall {
   }
 
   /** Returns a call that runs a fallback in place of the method. */
-  Optional<LockedCall> fallbackFor(Throwable error) {
+  Optional<LockedCall> fallbackFor(Throwable error, boolean callerHasTransaction) {
     if (begun) {
       return Optional.empty();
     }
     return method.fallbacks().stream()
         .filter(each -> each.handles(error))
         .findFirst()
-        .map(chosen -> new LockedCall(this, chosen, error));
+        .map(chosen -> new LockedCall(this, chosen, error, callerHasTransaction));
   }
 
   boolean hasSuspendingFallback() {

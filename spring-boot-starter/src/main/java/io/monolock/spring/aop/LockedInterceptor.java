@@ -169,7 +169,8 @@ final class LockedInterceptor implements MethodInterceptor {
       return result.orElse(null);
     } catch (LockException error) {
       if (!call.isSkipped(error)) {
-        return call.fallbackFor(error).orElseThrow(() -> error).invoke();
+        boolean hasTransaction = transactions != null && transactions.enclosesThread();
+        return call.fallbackFor(error, hasTransaction).orElseThrow(() -> error).invoke();
       }
       reportSkip(method, error);
       if (method.result() == ResultType.ASYNC_FUTURE) {
@@ -185,10 +186,13 @@ final class LockedInterceptor implements MethodInterceptor {
     if (call.isSkipped(error)) {
       return Mono.fromRunnable(() -> reportSkip(call.method(), error));
     }
-    return call.fallbackFor(error)
-        .<Publisher<Object>>map(
-            fallback -> call.cancellation().protect(FallbackCall.run(fallback, runFallback)))
-        .orElseGet(() -> Mono.error(error));
+    return Flux.deferContextual(
+        caller ->
+            call.fallbackFor(error, transactions != null && transactions.encloses(caller))
+                .<Publisher<Object>>map(
+                    fallback ->
+                        call.cancellation().protect(FallbackCall.run(fallback, runFallback)))
+                .orElseGet(() -> Mono.error(error)));
   }
 
   private void reportSkip(LockedMethod method, Throwable busy) {

@@ -28,7 +28,9 @@ import org.springframework.r2dbc.core.DatabaseClient
 import org.springframework.transaction.annotation.EnableTransactionManagement
 import org.springframework.transaction.annotation.Propagation
 import org.springframework.transaction.annotation.Transactional
+import org.springframework.transaction.reactive.TransactionalOperator
 import org.springframework.transaction.support.TransactionSynchronizationManager.isActualTransactionActive
+import org.springframework.transaction.support.TransactionTemplate
 import reactor.core.publisher.Flux
 import reactor.core.publisher.Mono
 import java.time.Duration
@@ -155,11 +157,36 @@ class FallbackTransactionTest {
 
     open fun unannotated(e: LockStoreException) = isActualTransactionActive()
 
+    @Locked(key = "k", waitAtMost = "0s", fallback = "refuse")
+    open fun refusing() {}
+
+    private fun refuse(e: LockNotAcquiredException): Unit = error(FAILURE)
+
     @Locked(key = "k", waitAtMost = "0s", fallback = "exempt")
     open fun overridden() = false
 
     @Transactional("jdbc", propagation = Propagation.NOT_SUPPORTED)
     private fun exempt(e: LockStoreException) = isActualTransactionActive()
+  }
+
+  @Transactional("jdbc", readOnly = true)
+  open class ReadOnlyClass {
+    @Transactional("jdbc")
+    @Locked(key = "k", waitAtMost = "0s", fallback = "instead")
+    open fun write() = true
+
+    private fun instead(e: LockNotAcquiredException) = isActualTransactionActive()
+  }
+
+  @Transactional("r2dbc")
+  open class ReactiveClass {
+    @Locked(key = "k", waitAtMost = "0s", fallback = "instead")
+    open fun mono(debit: Debit): Mono<Void> = Mono.empty()
+
+    private fun instead(
+      debit: Debit,
+      e: LockNotAcquiredException,
+    ) = debit.mono()
   }
 
   open class OnlyOnFallback {
@@ -242,13 +269,43 @@ class FallbackTransactionTest {
     }
 
   @Test
-  fun onlyUnannotatedOutageFallbackInheritsTheTransaction() =
+  fun fallbackGetsTheTransactionOfItsClassUnlessItDeclaresAnother() =
     whileBusy(OnClass::class.java) {
-      assertThat(inheriting()).isFalse()
+      assertThat(inheriting()).isTrue()
       server.kill()
 
       assertThat(inheriting()).isTrue()
       assertThat(overridden()).isFalse()
+    }
+
+  @Test
+  fun fallbackOfReadOnlyClassCanStillWrite() =
+    whileBusy(ReadOnlyClass::class.java) { assertThat(write()).isFalse() }
+
+  @Test
+  fun callerCommitsAfterCatchingTheExceptionOfAFallback() =
+    whileBusy(OnClass::class.java) {
+      TransactionTemplate(JdbcTransactionManager(dataSource)).execute {
+        assertThat(catchThrowable { refusing() }).hasMessage(FAILURE)
+        jdbc.update(INSERT)
+      }
+
+      assertThat(jdbc.update("DELETE FROM debit")).isOne()
+    }
+
+  @Test
+  fun reactiveFallbackStartsTheTransactionOfItsClassOnlyWithoutACallers() =
+    whileBusy(ReactiveClass::class.java) {
+      val call =
+        mono(
+          Debit(jdbc, DatabaseClient.create(connections), fails = true),
+        ).onErrorComplete()
+
+      call.block()
+      assertThat(jdbc.update("DELETE FROM debit")).isZero()
+
+      TransactionalOperator.create(R2dbcTransactionManager(connections)).transactional(call).block()
+      assertThat(jdbc.update("DELETE FROM debit")).isOne()
     }
 
   @Test
