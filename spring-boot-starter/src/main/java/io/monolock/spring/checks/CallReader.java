@@ -64,7 +64,7 @@ final class CallReader extends MethodVisitor implements Opcodes {
   /**
    * Throws a RuntimeException if the bytecode has a form that one pass cannot follow.
    *
-   * @param beanSlots empty for a method of an anonymous class that has captured the bean
+   * @param beanSlots empty for a method of an inner or anonymous class that has captured the bean
    */
   static List<Call> read(ClassReader classFile, String signature, BitSet beanSlots) {
     CallReader reader = new CallReader(beanSlots);

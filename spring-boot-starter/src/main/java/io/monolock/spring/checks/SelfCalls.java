@@ -183,9 +183,35 @@ final class SelfCalls {
           usesLock |=
               LOCK_TYPE.matcher(call.owner() + " " + call.signature()).find()
                   || passesWorkToLockHelper(call);
-          if (call.beanSlots().get(0) || (!call.isVirtual() && !call.beanSlots().isEmpty())) {
+          if (isToInnerClass(call)) {
+            followIntoInnerClass(call, caller, code.method instanceof Constructor);
+          } else if (call.beanSlots().get(0)
+              || (!call.isVirtual() && !call.beanSlots().isEmpty())) {
             follow(call, caller);
           }
+        }
+      }
+    }
+
+    /**
+     * Other code calls the public methods of a new instance. One that is created during
+     * construction is a helper of the bean, which may be used only under the lock.
+     */
+    private void followIntoInnerClass(Call call, String caller, boolean isInConstructor) {
+      Class<?> inner = classOf(call);
+      Executable called = membersOf(inner).get(call.signature());
+      if (called instanceof Method method && isInnerClass(method.getDeclaringClass())) {
+        boolean isStatic = Modifier.isStatic(method.getModifiers());
+        visit(new Code(method, isStatic ? call.beanSlots() : new BitSet()), caller);
+      } else if (called instanceof Constructor && call.beanSlots().get(1)) {
+        visit(new Code(called, call.beanSlots()), caller);
+        if (!isInConstructor && isCallableFromOutside(inner)) {
+          Stream.of(inner.getDeclaredMethods())
+              .filter(
+                  method ->
+                      (method.getModifiers() & (Modifier.PUBLIC | Modifier.STATIC))
+                          == Modifier.PUBLIC)
+              .forEach(method -> visit(new Code(method, new BitSet()), caller));
         }
       }
     }
@@ -216,21 +242,40 @@ final class SelfCalls {
     }
   }
 
+  private boolean isToInnerClass(Call call) {
+    String name = call.owner().replace('/', '.');
+    return Stream.<Class<?>>iterate(type, Objects::nonNull, Class::getSuperclass)
+            .anyMatch(outer -> name.startsWith(outer.getName() + "$"))
+        && isInnerClass(classOf(call));
+  }
+
+  /** Returns whether this is a named class whose enclosing instance is the bean. */
+  private boolean isInnerClass(Class<?> nested) {
+    Class<?> outer = nested.getEnclosingClass();
+    return outer != null
+        && outer.isAssignableFrom(type)
+        && !nested.isAnonymousClass()
+        && !Modifier.isStatic(nested.getModifiers());
+  }
+
+  private static boolean isCallableFromOutside(Class<?> inner) {
+    return Modifier.isPublic(inner.getModifiers())
+        || inner.getInterfaces().length > 0
+        || inner.getSuperclass() != Object.class;
+  }
+
   /** An application's own helper, as in guard.run(key, work), may take the needed lock. */
   private boolean passesWorkToLockHelper(Call call) {
     if (!TAKES_WORK.matcher(call.signature()).lookingAt()) {
       return false;
     }
     Class<?> helper = classOf(call);
-    Stream<String> implementations =
-        helper.isInterface()
-            ? Stream.of(beans.getBeanNamesForType(helper, true, false))
-            : Stream.empty();
     return !helper.isAssignableFrom(type)
         && (takesLocks(helper)
-            || implementations
-                .map(name -> AutoProxyUtils.determineTargetClass(beans, name))
-                .anyMatch(bean -> bean != null && takesLocks(ClassUtils.getUserClass(bean))));
+            || (helper.isInterface()
+                && Stream.of(beans.getBeanNamesForType(helper, true, false))
+                    .map(name -> AutoProxyUtils.determineTargetClass(beans, name))
+                    .anyMatch(bean -> bean != null && takesLocks(ClassUtils.getUserClass(bean)))));
   }
 
   private static boolean takesLocks(Class<?> helper) {
@@ -252,10 +297,13 @@ final class SelfCalls {
 
   /**
    * Names a method as the caller of others, or returns an empty string if its calls are locked.
-   * Generated code counts as part of its caller.
+   * Generated code and inner classes count as part of their caller.
    */
-  private static String describe(Executable method, String caller) {
+  private String describe(Executable method, String caller) {
     Class<?> owner = method.getDeclaringClass();
+    if (isInnerClass(owner)) {
+      return caller;
+    }
     if (!(method instanceof Method named)) {
       return "the constructor of " + owner.getSimpleName();
     }

@@ -11,6 +11,7 @@ import jakarta.annotation.PostConstruct;
 import java.net.URL;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Executor;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -336,6 +337,95 @@ class SelfCallsTest {
             "inHandler: Routes.withArguments()");
   }
 
+  public static class WithInnerClasses {
+    private final Helper helper = new Helper();
+
+    void submit(Executor executor) {
+      executor.execute(new Task());
+    }
+
+    void delegate() {
+      helper.write();
+    }
+
+    Handle open() {
+      return new Handle();
+    }
+
+    private class Task implements Runnable {
+      @Override
+      public void run() {
+        List.of(1).forEach(each -> inTask());
+      }
+    }
+
+    private class Helper {
+      void write() {
+        inHelper();
+      }
+    }
+
+    public class Handle {
+      public void commit() {
+        inHandle();
+      }
+    }
+
+    @Locked(key = "k")
+    void inTask() {}
+
+    @Locked(key = "k")
+    void inHelper() {}
+
+    @Locked(key = "k")
+    void inHandle() {}
+  }
+
+  @Test
+  void callsFromInnerClassesAreFound(CapturedOutput output) {
+    assertThat(Startups.selfCalls(WithInnerClasses.class, output))
+        .containsExactlyInAnyOrder(
+            "inTask: WithInnerClasses.submit()",
+            "inHelper: WithInnerClasses.delegate()",
+            "inHandle: WithInnerClasses.open()");
+  }
+
+  static class InnerClassesUnderLock {
+    private final Runnable step = new Step();
+    InnerClassesUnderLock self;
+
+    @Locked(key = "k")
+    void outer() {
+      step.run();
+      new Step().run();
+      new Helper().write();
+    }
+
+    void preview() {
+      new Helper().read();
+    }
+
+    private class Step implements Runnable {
+      @Override
+      public void run() {
+        inner();
+      }
+    }
+
+    private class Helper {
+      public void read() {
+        self.inner();
+      }
+
+      public void write() {
+        inner();
+      }
+    }
+
+    @Locked(key = "k")
+    void inner() {}
+  }
+
   interface Polling {
     default void poll() {
       fetch();
@@ -563,7 +653,13 @@ class SelfCallsTest {
 
   @ParameterizedTest
   @ValueSource(
-      classes = {OtherReceivers.class, OnlyUnderLock.class, MaybeSameLock.class, Generic.class})
+      classes = {
+        OtherReceivers.class,
+        OnlyUnderLock.class,
+        MaybeSameLock.class,
+        Generic.class,
+        InnerClassesUnderLock.class
+      })
   void correctBeanStarts(Class<?> bean, CapturedOutput output) {
     assertThat(Startups.selfCalls(bean, output)).isEmpty();
   }
