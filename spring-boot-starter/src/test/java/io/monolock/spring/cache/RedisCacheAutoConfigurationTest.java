@@ -2,10 +2,14 @@
 package io.monolock.spring.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.api.async.RedisAsyncCommands;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.blocking.BlockingLocker;
 import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.aop.LockedAutoConfiguration;
@@ -17,7 +21,11 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.target.EmptyTargetSource;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -36,11 +44,17 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
+import org.springframework.data.redis.cache.BatchStrategies;
+import org.springframework.data.redis.cache.BatchStrategy;
+import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.data.redis.connection.ReactiveRedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.test.util.AopTestUtils;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
 
 class RedisCacheAutoConfigurationTest {
 
@@ -49,10 +63,10 @@ class RedisCacheAutoConfigurationTest {
   @EnableCaching
   static class Caching {}
 
-  static class Prices {
+  public static class Prices {
     @CachePut("price")
     @Locked(key = "price")
-    String update(String id) {
+    public String update(String id) {
       return "100";
     }
   }
@@ -83,6 +97,43 @@ class RedisCacheAutoConfigurationTest {
     }
   }
 
+  static class Catalog {
+    @Autowired Unrelated prices;
+  }
+
+  static class LockedCaller {
+    @Autowired Catalog catalog;
+
+    @Locked(key = "price")
+    void reprice() {}
+  }
+
+  static class DirectCaller {
+    @Autowired BlockingLocker locker;
+    @Autowired CacheManager caches;
+  }
+
+  /** Each result is produced on the event loop of the cache's connection. */
+  static class FromRedis {
+    @CachePut(cacheNames = "price", key = "'42'")
+    @Locked(key = "price")
+    Mono<String> mono(Mono<String> reply) {
+      return reply;
+    }
+
+    @CachePut(cacheNames = "price", key = "'42'")
+    @Locked(key = "price")
+    Flux<String> flux(Mono<String> reply) {
+      return reply.flux();
+    }
+
+    @CachePut(cacheNames = "price", key = "'42'")
+    @Locked(key = "price")
+    CompletableFuture<String> future(Mono<String> reply) {
+      return reply.toFuture();
+    }
+  }
+
   static class OwnWriter {
     @Bean
     RedisCacheWriter writer(RedisConnectionFactory redis) {
@@ -109,11 +160,15 @@ class RedisCacheAutoConfigurationTest {
   }
 
   static class OwnManager {
+    static final BatchStrategy SCAN = BatchStrategies.scan(100);
+
     @Bean
     CacheManager caches(
         RedisConnectionFactory redis,
         ObjectProvider<RedisCacheManagerBuilderCustomizer> customizers) {
-      var builder = RedisCacheManager.builder(redis);
+      var builder =
+          RedisCacheManager.builder(RedisCacheWriter.nonLockingRedisCacheWriter(redis, SCAN))
+              .enableStatistics();
       customizers.forEach(customizer -> customizer.customize(builder));
       return builder.build();
     }
@@ -204,28 +259,83 @@ class RedisCacheAutoConfigurationTest {
               assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
               redis.command("CLIENT", "PAUSE", "60000", "WRITE");
 
-              var update = CompletableFuture.supplyAsync(() -> prices.update("42"));
-              await()
-                  .until(
-                      () -> redis.commandAsString("INFO", "clients").contains("blocked_clients:1"));
-
-              assertThat(context.getBean(ReactiveLocker.class).tryAcquire("price").block())
-                  .isNull();
-              redis.command("CLIENT", "UNPAUSE");
-              assertThat(update).succeedsWithin(Duration.ofMinutes(1));
-              assertThat(redis.commandAsLong("EXISTS", "price::42")).isOne();
+              assertLockedUntilWritten(
+                  context, CompletableFuture.supplyAsync(() -> prices.update("42")));
             });
   }
 
   @Test
-  void lazyBeanCountsWithoutBeingCreated() {
+  void lazyBeanCountsOnceItIsCreated() {
     runner
         .withBean("prices", Prices.class, Prices::new, bean -> bean.setLazyInit(true))
         .run(
             context -> {
-              assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
               assertThat(context.getBeanFactory().containsSingleton("prices")).isFalse();
+              cacheOf(context).clear();
+
+              context.getBean(Prices.class);
+
+              assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
             });
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"mono", "flux", "future"})
+  void resultFromTheEventLoopIsCachedBeforeTheRelease(String kind) {
+    runner
+        .withBean(FromRedis.class)
+        .run(
+            context -> {
+              FromRedis prices = context.getBean(FromRedis.class);
+              ReactiveRedisConnection connection =
+                  context.getBean(LettuceConnectionFactory.class).getReactiveConnection();
+              Mono<String> reply = connection.ping().delaySubscription(Duration.ofMillis(50));
+              assertThat(cacheOf(context).retrieve("42").join()).isNull();
+              redis.command("CLIENT", "PAUSE", "60000", "WRITE");
+
+              var update =
+                  switch (kind) {
+                    case "mono" -> prices.mono(reply).toFuture();
+                    case "flux" -> prices.flux(reply).last().toFuture();
+                    default -> prices.future(reply);
+                  };
+
+              assertLockedUntilWritten(context, update);
+            });
+  }
+
+  private void assertLockedUntilWritten(ApplicationContext context, CompletableFuture<?> update) {
+    await().until(() -> redis.commandAsString("INFO", "clients").contains("blocked_clients:1"));
+
+    LockOptions briefly = LockOptions.of(Duration.ofMinutes(1)).waitAtMost(Duration.ofMillis(200));
+    assertThatThrownBy(context.getBean(ReactiveLocker.class).acquire("price", briefly)::block)
+        .isInstanceOf(LockNotAcquiredException.class);
+    redis.command("CLIENT", "UNPAUSE");
+    assertThat(update).succeedsWithin(Duration.ofMinutes(1));
+    assertThat(redis.commandAsLong("EXISTS", "price::42")).isOne();
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {LockedCaller.class, DirectCaller.class})
+  void cacheThatLockedCodeReachesThroughOtherBeansCounts(Class<?> caller) {
+    runner
+        .withUserConfiguration(caller, Catalog.class, Unrelated.class)
+        .run(
+            context ->
+                assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false));
+  }
+
+  @Test
+  void beanThatIsCreatedAfterTheManagerCountsBehindAnInterface() {
+    runner
+        .withBean(
+            "evicting",
+            UnaryOperator.class,
+            Evicting::new,
+            bean -> bean.setDependsOn("cacheManager"))
+        .run(
+            context ->
+                assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false));
   }
 
   @Test
@@ -266,18 +376,51 @@ class RedisCacheAutoConfigurationTest {
   }
 
   @Test
-  void managerOfTheApplicationIsLeftAlone() {
+  void managerOfTheApplicationKeepsTheSettingsOfItsWriter() {
     runner
         .withUserConfiguration(OwnManager.class, Prices.class)
         .run(
-            context ->
-                assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true));
+            context -> {
+              context.getBean(Prices.class).update("42");
+
+              assertThat(writerOf(context))
+                  .hasFieldOrPropertyWithValue(ASYNCHRONOUS, false)
+                  .hasFieldOrPropertyWithValue("batchStrategy", OwnManager.SCAN);
+              assertThat(((RedisCache) cacheOf(context)).getStatistics().getPuts()).isOne();
+            });
   }
 
   @Test
-  void nothingIsConfiguredWithoutTheCacheModuleOfBoot4() {
+  void managerOfTheApplicationKeepsALockingOrCustomWriter() {
+    runner
+        .withUserConfiguration(OwnWriter.class, OwnManager.class, Prices.class)
+        .run(
+            context ->
+                assertThat(AopUtils.isAopProxy(cacheOf(context).getNativeCache())).isFalse());
+    RedisCacheWriter custom =
+        ProxyFactory.getProxy(RedisCacheWriter.class, EmptyTargetSource.INSTANCE);
+    runner
+        .withBean(CacheManager.class, () -> RedisCacheManager.builder(custom).build())
+        .withBean(Prices.class)
+        .run(context -> assertThat(cacheOf(context).getNativeCache()).isSameAs(custom));
+  }
+
+  @Test
+  void managerOfTheApplicationWaitsWithoutTheCacheModuleOfBoot() {
     runner
         .withClassLoader(new FilteredClassLoader(RedisCacheManagerBuilderCustomizer.class))
-        .run(context -> assertThat(context).doesNotHaveBean(ImmediateWrites.class));
+        .withUserConfiguration(OwnManager.class, Prices.class)
+        .run(
+            context -> {
+              assertThat(context).doesNotHaveBean(ImmediateWrites.OfBoot.class);
+              assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
+            });
+  }
+
+  @Test
+  void nothingIsConfiguredForACacheThatAlwaysWaits() {
+    runner
+        .withClassLoader(new FilteredClassLoader(RedisCacheWriter.RedisCacheWriterConfigurer.class))
+        .run(context -> assertThat(context).doesNotHaveBean(LockedCaching.class));
   }
 }

@@ -96,9 +96,9 @@ class LinkageTest {
         && membersOf("redis/clients/jedis/SslOptions").isEmpty()) {
       return false; // It handles the linkage error on Jedis 5, which ConnectionTest checks.
     }
-    if (reference.source().endsWith("/ImmediateWrites")
+    if (reference.source().contains("/ImmediateWrites$Of")
         && SpringBootVersion.getVersion().startsWith("3.")) {
-      return false; // It implements an interface of Spring Boot 4, so Boot 3.5 cannot load it.
+      return false; // These beans are conditional on a class of Spring Data Redis 4.
     }
     Set<String> available = membersOf(reference.owner()).keySet();
     return available.isEmpty()

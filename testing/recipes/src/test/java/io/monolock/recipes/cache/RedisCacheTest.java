@@ -12,17 +12,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
-import org.springframework.boot.cache.autoconfigure.RedisCacheManagerBuilderCustomizer;
 import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.EnableCaching;
-import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
-import org.springframework.data.redis.cache.RedisCacheWriter;
-import org.springframework.data.redis.connection.RedisConnectionFactory;
 
-/** Runs the cache writer of the manual against a cache server that delays its writes. */
+/** Runs a default Spring Boot application against a cache server that delays its writes. */
 @Tag("thorough")
-class Snippets {
+class RedisCacheTest {
 
   static class Prices {
     @CachePut("price")
@@ -35,13 +31,7 @@ class Snippets {
   @EnableAutoConfiguration
   @EnableCaching
   @Import(Prices.class)
-  static class App {
-    @Bean
-    RedisCacheManagerBuilderCustomizer immediateWrites(RedisConnectionFactory redis) {
-      RedisCacheWriter writer = RedisCacheWriter.create(redis, config -> config.immediateWrites());
-      return caches -> caches.cacheWriter(writer);
-    }
-  }
+  static class App {}
 
   @Test
   void cacheIsWrittenBeforeLockIsReleased() {
