@@ -11,9 +11,7 @@ import reactor.core.Scannable;
 import reactor.core.publisher.ConnectableFlux;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
-import reactor.core.publisher.Signal;
 import reactor.core.publisher.Sinks;
-import reactor.core.scheduler.Schedulers;
 
 /**
  * Tells a body that still has work to do from one that holds existing values or relays events. It
@@ -26,10 +24,10 @@ public final class PendingWork {
   private static final String STREAMING_BODY =
       "org.springframework.web.servlet.mvc.method.annotation.StreamingResponseBody";
 
-  /** Sources of existing values. A cache that can expire serves more than this response. */
+  /** Sources of existing values. A cached or shared Mono may have run already. */
   private static final Pattern FINISHED =
       Pattern.compile(
-          "FluxArray|FluxRange|FluxIterable|MonoCache.*|Sink.*"
+          "FluxArray|FluxRange|FluxIterable|MonoCache.*|NextProcessor|Sink.*"
               + "|EmptyFlow|FlowKt__BuildersKt\\$.*");
 
   /** Operators that add no work to their parent, including those that Reactor's hooks insert. */
@@ -42,7 +40,7 @@ public final class PendingWork {
   /** Wrappers that add no work to a value in one of their fields. */
   private static final Pattern ADAPTER =
       Pattern.compile(
-          "MonoCompletionStage|NextProcessor|FluxCallable|PublisherAsFlow|FlowAsFlux|ChannelFlowOperatorImpl");
+          "MonoCompletionStage|FluxCallable|PublisherAsFlow|FlowAsFlux|ChannelFlowOperatorImpl");
 
   /** Operators that keep their sources in an array, instead of having a parent. */
   private static final Pattern COMBINING = Pattern.compile("FluxConcatArray|FluxMerge");
@@ -74,22 +72,11 @@ public final class PendingWork {
     if (COMBINING.matcher(name).matches()) {
       return sourcesOf(source).noneMatch(PendingWork::isIn);
     }
-    if (PASSIVE.matcher(name).matches() || isUnfilledCache(source)) {
+    if (PASSIVE.matcher(name).matches()) {
       Object parent = Scannable.from(source).scanUnsafe(Scannable.Attr.PARENT);
       return parent == null || !isIn(parent);
     }
     return source instanceof Fuseable.ScalarCallable || FINISHED.matcher(name).matches();
-  }
-
-  /**
-   * Mono.cache() without a TTL has the immediate scheduler, and a blank signal until it has run.
-   */
-  private static boolean isUnfilledCache(Object source) {
-    return libraryNameOf(source).equals("MonoCacheTime")
-        && Fields.valuesOf(source).anyMatch(Schedulers.immediate()::equals)
-        && Fields.valuesOf(source)
-            .noneMatch(
-                field -> field instanceof Signal<?> end && (end.hasValue() || !end.isOnNext()));
   }
 
   /** The producer of a hot stream runs independently of the response. */
