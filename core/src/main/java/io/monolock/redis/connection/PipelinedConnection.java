@@ -354,7 +354,9 @@ public final class PipelinedConnection implements RedisConnectionStateListener {
   @Override
   public void onRedisDisconnected(RedisChannelHandler<?, ?> lost) {
     if (lost.isClosed()) {
-      onClosed(); // A wrapped connection has no closeables.
+      if (!(lettuce instanceof RedisChannelHandler)) {
+        onClosed(); // A wrapped connection has no closeables.
+      }
       ended.complete(null);
     } else {
       // A client of our own, as for a cluster, ends only with the application's event loops.
