@@ -171,11 +171,15 @@ public final class LockHandle implements GrantedLock, HoldListener {
 
   @Override
   public Mono<Boolean> release() {
+    reportReleaseCall();
+    return release(engine.commandTimeout());
+  }
+
+  private void reportReleaseCall() {
     Runnable action = onReleaseCall;
     if (action != null) {
       action.run();
     }
-    return release(engine.commandTimeout());
   }
 
   @Override
@@ -184,6 +188,7 @@ public final class LockHandle implements GrantedLock, HoldListener {
     if (time.isZero()) {
       return release();
     }
+    reportReleaseCall();
     return Mono.defer(
         () -> {
           boolean isCovered = engine.lock().call(() -> hold.holdAtLeastFor(time));

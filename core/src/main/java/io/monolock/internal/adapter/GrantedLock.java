@@ -27,6 +27,8 @@ public interface GrantedLock extends Lock {
   /** Returns what is left of the minimum hold, or zero. */
   Duration remainingMinimumHold();
 
-  /** Sets an action that each call of {@link #release} runs on its own thread. */
+  /**
+   * Sets an action that {@link #release} and {@link #releaseAndKeepFor} run when they are called.
+   */
   void onReleaseCall(Runnable action);
 }

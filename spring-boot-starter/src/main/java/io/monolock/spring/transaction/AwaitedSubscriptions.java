@@ -3,6 +3,7 @@ package io.monolock.spring.transaction;
 
 import java.lang.StackWalker.StackFrame;
 import java.util.Set;
+import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
@@ -15,6 +16,11 @@ final class AwaitedSubscriptions {
   private static final Set<String> PUBLISHERS =
       Set.of("reactor.core.publisher.Mono", "reactor.core.publisher.Flux");
 
+  private static final Set<String> CALLBACK_RUNNERS =
+      Set.of("reactor.core.", "kotlinx.coroutines.", "java.util.concurrent.CompletableFuture");
+
+  private static final String TRANSACTION = "org.springframework.transaction.";
+
   private AwaitedSubscriptions() {}
 
   static boolean isAwaited(ContextView subscriber) {
@@ -24,6 +30,21 @@ final class AwaitedSubscriptions {
             .walk(frames -> frames.filter(frame -> waits(frame) || detaches(frame)).findFirst())
             .filter(AwaitedSubscriptions::waits)
             .isPresent();
+  }
+
+  /**
+   * Returns whether the transaction's own code makes the current call, and not a callback of
+   * detached work that this thread happens to complete or cancel.
+   */
+  static boolean isOwnCall() {
+    return isAwaited(Context.empty())
+        || StackWalker.getInstance()
+            .walk(
+                frames ->
+                    frames
+                        .map(StackFrame::getClassName)
+                        .takeWhile(type -> !type.startsWith(TRANSACTION))
+                        .noneMatch(type -> CALLBACK_RUNNERS.stream().anyMatch(type::startsWith)));
   }
 
   private static boolean waits(StackFrame frame) {
@@ -40,6 +61,6 @@ final class AwaitedSubscriptions {
     String type = frame.getClassName();
     return PUBLISHERS.contains(type)
         ? frame.getMethodName().equals("subscribeWith")
-        : type.startsWith("org.springframework.transaction.");
+        : type.startsWith(TRANSACTION);
   }
 }

@@ -257,16 +257,15 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
   }
 
   /**
-   * A thread that releases a lock from another thread has waited for it in some way, such as
-   * through a future. If its transaction was running at the grant, the lock was taken in it.
+   * A thread that releases a lock itself has waited for it in some way, such as through a future.
+   * If its transaction was running at the grant, the lock was taken in it.
    */
   private void watchRelease(Lock lock) {
     long grantedAt = System.nanoTime();
-    Thread receiver = Thread.currentThread();
     if (lock instanceof GrantedLock granted) {
       granted.onReleaseCall(
           () -> {
-            if (!receiver.equals(Thread.currentThread()) && BeginTimes.beganBefore(grantedAt)) {
+            if (BeginTimes.beganBefore(grantedAt) && AwaitedSubscriptions.isOwnCall()) {
               TransactionLocks joined = BlockingSynchronization.ofThread(warnings).current();
               if (joined != null && !joined.isReadOnly()) {
                 watch(lock, null, joined);

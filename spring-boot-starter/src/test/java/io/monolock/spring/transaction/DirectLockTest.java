@@ -26,8 +26,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.Sinks;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
@@ -279,6 +281,24 @@ class DirectLockTest extends JdbcTransactionFixture {
   }
 
   @Test
+  void detachedWorkThatTheTransactionCompletesOrCancelsCommits() {
+    assertCommits(
+        () -> {
+          Sinks.Empty<Void> done = Sinks.empty();
+          Sinks.Empty<Void> never = Sinks.empty();
+          Mono.usingWhen(locker.acquire("a"), lock -> done.asMono(), Lock::release).subscribe();
+          Disposable job =
+              Mono.usingWhen(locker.acquire("b"), lock -> never.asMono(), Lock::release)
+                  .subscribe();
+          await().until(() -> done.currentSubscriberCount() + never.currentSubscriberCount() == 2);
+
+          done.emitEmpty(Sinks.EmitFailureHandler.FAIL_FAST);
+          job.dispose();
+          await().until(() -> !instances.isLocked("a") && !instances.isLocked("b"));
+        });
+  }
+
+  @Test
   void oneEndedLockAmongManyPreventsCommit() {
     assertRollsBack(
         "item:50",
@@ -346,6 +366,12 @@ class DirectLockTest extends JdbcTransactionFixture {
         "c",
         () -> {
           lockAndRelease(Form.HANDLE, "c", forAnHour);
+          time.advanceTimeBy(HOUR);
+        });
+    assertRollsBack(
+        "d",
+        () -> {
+          locker.acquire("d").toFuture().join().releaseAndKeepFor(HOUR).block();
           time.advanceTimeBy(HOUR);
         });
   }
