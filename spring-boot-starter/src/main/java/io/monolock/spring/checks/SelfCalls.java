@@ -24,11 +24,10 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.regex.Pattern;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
 import org.springframework.asm.ClassReader;
 import org.springframework.asm.Type;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -43,17 +42,6 @@ import org.springframework.util.ReflectionUtils;
 final class SelfCalls {
 
   private static final Logger LOG = LoggerFactory.getLogger(SelfCalls.class);
-
-  /** The types through which code can take a distributed lock. Most are optional. */
-  private static final Pattern LOCK_TYPE =
-      Pattern.compile(
-          "(io/monolock/(\\w+/)?\\w*(Lock|Locker|Mutex|Leadership)|concurrent/locks/Lock|LockRegistry"
-              + "|net/javacrumbs/shedlock)\\b");
-
-  /** A signature with a function or a publisher among its parameters. */
-  private static final Pattern TAKES_WORK =
-      Pattern.compile(
-          "[^)]*(Runnable|Callable|Supplier|Consumer|Callback|Function\\d*|Mono|Flux);");
 
   private static final String SHEDLOCK = ".*\\.SchedulerLock";
   private static final String CALLBACK = ".*\\.(PostConstruct|PreDestroy)";
@@ -71,7 +59,7 @@ final class SelfCalls {
   private final Class<?> type;
   private final Map<Method, LockedDeclaration> locked;
   private final PropertyResolver properties;
-  private final ConfigurableListableBeanFactory beans;
+  private final LockHelpers helpers;
   private final Map<Class<?>, Map<String, Executable>> members = new HashMap<>();
   private final Map<Class<?>, ClassReader> classFiles = new HashMap<>();
   private final Map<Code, List<Call>> calls = new HashMap<>();
@@ -81,7 +69,7 @@ final class SelfCalls {
     this.type = locked.type();
     this.locked = locked.methods();
     this.properties = properties;
-    this.beans = beans;
+    this.helpers = new LockHelpers(type, beans);
   }
 
   static List<Refusal> check(
@@ -113,6 +101,15 @@ final class SelfCalls {
     Set<Executable> fallbacks = new HashSet<>();
     locked.values().forEach(method -> fallbacks.addAll(method.fallbacks()));
     Set<Executable> reachedUnderLock = new HashSet<>();
+    Set<String> calledUnderLock = new HashSet<>();
+    for (Executable method : membersOf(type).values()) {
+      if (!locked.containsKey(withoutBridge(method))) {
+        continue;
+      }
+      Walk walk = new Walk(method, inner -> true);
+      walk.visited.forEach(code -> reachedUnderLock.add(code.method));
+      calledUnderLock.addAll(walk.signatures);
+    }
     Map<Executable, Walk> unlocked = new HashMap<>();
     Map<String, Set<String>> callers = new TreeMap<>();
     for (Executable entry : membersOf(type).values()) {
@@ -121,8 +118,10 @@ final class SelfCalls {
       if (held == null && !isFallback && !isEntryPoint(entry)) {
         continue;
       }
-      Walk walk = new Walk();
-      walk.visit(new Code(entry, BitSet.valueOf(new byte[] {1})), "");
+      // An instance from the bean's setup is its helper, which may be used only under the lock.
+      boolean isSetup = entry instanceof Constructor || hasAnnotation(entry, CALLBACK);
+      Walk walk =
+          new Walk(entry, inner -> !isSetup && !calledUnderLock.contains(signatureOf(inner)));
       boolean isDoubtful = isFallback || walk.usesLock || hasAnnotation(entry, SHEDLOCK);
       if (held == null && !isDoubtful) {
         unlocked.put(entry, walk);
@@ -174,17 +173,24 @@ final class SelfCalls {
   private final class Walk {
     private final Set<Code> visited = new HashSet<>();
     private final List<SelfCall> found = new ArrayList<>();
+    private final Set<String> signatures = new HashSet<>();
+    private final Predicate<Method> isCalledByOthers;
     private boolean usesLock;
+
+    /** Takes the public methods of a new inner instance that count as called. */
+    Walk(Executable entry, Predicate<Method> isCalledByOthers) {
+      this.isCalledByOthers = isCalledByOthers;
+      visit(new Code(entry, BitSet.valueOf(new byte[] {1})), "");
+    }
 
     void visit(Code code, String previousCaller) {
       if (visited.add(code)) {
         String caller = describe(code.method, previousCaller);
         for (Call call : calls.computeIfAbsent(code, SelfCalls.this::read)) {
-          usesLock |=
-              LOCK_TYPE.matcher(call.owner() + " " + call.signature()).find()
-                  || passesWorkToLockHelper(call);
+          usesLock |= helpers.mayLock(call, () -> classOf(call));
+          signatures.add(call.signature());
           if (isToInnerClass(call)) {
-            followIntoInnerClass(call, caller, code.method instanceof Constructor);
+            followIntoInnerClass(call, caller);
           } else if (call.beanSlots().get(0)
               || (!call.isVirtual() && !call.beanSlots().isEmpty())) {
             follow(call, caller);
@@ -193,11 +199,7 @@ final class SelfCalls {
       }
     }
 
-    /**
-     * Other code calls the public methods of a new instance. One that is created during
-     * construction is a helper of the bean, which may be used only under the lock.
-     */
-    private void followIntoInnerClass(Call call, String caller, boolean isInConstructor) {
+    private void followIntoInnerClass(Call call, String caller) {
       Class<?> inner = classOf(call);
       Executable called = membersOf(inner).get(call.signature());
       if (called instanceof Method method && isInnerClass(method.getDeclaringClass())) {
@@ -205,12 +207,13 @@ final class SelfCalls {
         visit(new Code(method, isStatic ? call.beanSlots() : new BitSet()), caller);
       } else if (called instanceof Constructor && call.beanSlots().get(1)) {
         visit(new Code(called, call.beanSlots()), caller);
-        if (!isInConstructor && isCallableFromOutside(inner)) {
+        if (isCallableFromOutside(inner)) {
           Stream.of(inner.getDeclaredMethods())
               .filter(
                   method ->
                       (method.getModifiers() & (Modifier.PUBLIC | Modifier.STATIC))
                           == Modifier.PUBLIC)
+              .filter(isCalledByOthers)
               .forEach(method -> visit(new Code(method, new BitSet()), caller));
         }
       }
@@ -262,26 +265,6 @@ final class SelfCalls {
     return Modifier.isPublic(inner.getModifiers())
         || inner.getInterfaces().length > 0
         || inner.getSuperclass() != Object.class;
-  }
-
-  /** An application's own helper, as in guard.run(key, work), may take the needed lock. */
-  private boolean passesWorkToLockHelper(Call call) {
-    if (!TAKES_WORK.matcher(call.signature()).lookingAt()) {
-      return false;
-    }
-    Class<?> helper = classOf(call);
-    return !helper.isAssignableFrom(type)
-        && (takesLocks(helper)
-            || (helper.isInterface()
-                && Stream.of(beans.getBeanNamesForType(helper, true, false))
-                    .map(name -> AutoProxyUtils.determineTargetClass(beans, name))
-                    .anyMatch(bean -> bean != null && takesLocks(ClassUtils.getUserClass(bean)))));
-  }
-
-  private static boolean takesLocks(Class<?> helper) {
-    return !LockedAnnotations.annotationsIn(helper).isEmpty()
-        || Stream.of(helper.getDeclaredFields())
-            .anyMatch(field -> LOCK_TYPE.matcher(Type.getInternalName(field.getType())).find());
   }
 
   private Class<?> classOf(Call call) {

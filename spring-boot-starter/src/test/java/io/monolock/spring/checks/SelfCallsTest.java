@@ -2,6 +2,7 @@
 package io.monolock.spring.checks;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.mockito.Mockito.mock;
 
 import io.monolock.LockNotAcquiredException;
 import io.monolock.ReactiveLocker;
@@ -15,11 +16,13 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.aop.framework.AopContext;
+import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
@@ -126,6 +129,29 @@ class SelfCallsTest {
     runner
         .withUserConfiguration(Guard.class, UnderGuard.class)
         .run(context -> assertThat(context).hasNotFailed());
+  }
+
+  abstract static class WithLocker {
+    @Autowired ObjectProvider<ReactiveLocker> locker;
+  }
+
+  static class Inheriting extends WithLocker {}
+
+  static class Delegating implements Guarding {
+    Inheriting locks;
+
+    @Override
+    public void run(String key, Runnable work) {}
+  }
+
+  @Test
+  void helperThatMayLockIndirectlyOrIsUnknownStarts() {
+    ApplicationContextRunner caller = runner.withBean(UnderGuard.class);
+
+    Stream.of(
+            caller.withBean(Delegating.class),
+            caller.withBean(Guarding.class, () -> mock(Guarding.class)))
+        .forEach(each -> each.run(context -> assertThat(context).hasNotFailed()));
   }
 
   static class WithoutLock implements Guarding {
@@ -393,16 +419,33 @@ class SelfCallsTest {
   static class InnerClassesUnderLock {
     private final Runnable step = new Step();
     InnerClassesUnderLock self;
+    Supplier<String> report;
+    final List<Runnable> tasks = new ArrayList<>();
 
     @Locked(key = "k")
     void outer() {
       step.run();
       new Step().run();
       new Helper().write();
+      Mono.fromSupplier(report).block();
     }
 
     void preview() {
       new Helper().read();
+      tasks.add(new Step());
+    }
+
+    @PostConstruct
+    void register() {
+      report = new Report();
+    }
+
+    private class Report implements Supplier<String> {
+      @Override
+      public String get() {
+        inner();
+        return "";
+      }
     }
 
     private class Step implements Runnable {
