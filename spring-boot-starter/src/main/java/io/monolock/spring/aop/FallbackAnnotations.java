@@ -7,6 +7,7 @@ import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.springframework.core.annotation.MergedAnnotation;
 import org.springframework.core.annotation.MergedAnnotations;
 import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
@@ -14,9 +15,10 @@ import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 /**
  * What a fallback declares for itself.
  *
- * @param own the types of the annotations that its locked method lacks, or has with other values
+ * @param own the types of the annotations that do not already apply to its locked method
  * @param isTransactional whether the fallback itself declares a transaction
- * @param classWrites whether its class declares a writable transaction
+ * @param classWrites whether its class starts a writable transaction, and the locked method does
+ *     not opt out
  */
 record FallbackAnnotations(List<Class<?>> own, boolean isTransactional, boolean classWrites) {
 
@@ -28,16 +30,31 @@ record FallbackAnnotations(List<Class<?>> own, boolean isTransactional, boolean 
 
   static FallbackAnnotations of(SourceSignature fallback, Method locked) {
     Method method = fallback.method();
-    List<String> shared = annotationsOf(locked).stream().map(FallbackAnnotations::text).toList();
+    MergedAnnotations ofLocked = annotationsOf(locked);
+    List<String> shared =
+        Stream.concat(
+                ofLocked.stream(),
+                annotationsOf(fallback.beanClass()).stream()
+                    .filter(ofClass -> !ofLocked.isPresent(ofClass.getType())))
+            .map(FallbackAnnotations::text)
+            .toList();
     return new FallbackAnnotations(
         annotationsOf(method).stream()
             .filter(each -> !shared.contains(text(each)))
             .<Class<?>>map(MergedAnnotation::getType)
             .toList(),
         transactionOf(method).isPresent(),
-        transactionOf(method.getDeclaringClass())
-            .filter(declared -> !declared.getValue("readOnly", Boolean.class).orElse(false))
-            .isPresent());
+        transactionOf(locked).map(FallbackAnnotations::starts).orElse(true)
+            && transactionOf(method.getDeclaringClass())
+                .filter(FallbackAnnotations::starts)
+                .filter(declared -> !declared.getValue("readOnly", Boolean.class).orElse(false))
+                .isPresent());
+  }
+
+  private static boolean starts(MergedAnnotation<?> transactional) {
+    Object propagation =
+        transactional.getValue("propagation").or(() -> transactional.getValue("value")).orElse("");
+    return List.of("REQUIRED", "REQUIRES_NEW", "NESTED").contains(propagation.toString());
   }
 
   private static Optional<MergedAnnotation<Annotation>> transactionOf(AnnotatedElement element) {

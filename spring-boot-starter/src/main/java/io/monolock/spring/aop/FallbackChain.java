@@ -12,12 +12,15 @@ import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.Advisor;
+import org.springframework.aop.Pointcut;
+import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AdvisedSupport;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.framework.ReflectiveMethodInvocation;
 import org.springframework.aop.interceptor.ExposeInvocationInterceptor;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
+import org.springframework.aop.support.ExpressionPointcut;
 import org.springframework.validation.beanvalidation.MethodValidationInterceptor;
 
 /**
@@ -80,20 +83,14 @@ final class FallbackChain {
   private @Nullable Object runOwnGuardsOf(
       @Nullable Object bean, @Nullable Object target, @Nullable Object[] arguments)
       throws Throwable {
-    List<Class<?>> annotations = fallback.annotations().own();
-    if (annotations.isEmpty() || !(bean instanceof Advised proxy)) {
+    if (fallback.annotations().own().isEmpty() || !(bean instanceof Advised proxy)) {
       return fallback.invoke(call.getThis(), arguments);
     }
     Object receiver = requireNonNullElse(target, proxy);
     Stream<Advisor> guards =
         Stream.of(proxy.getAdvisors())
             .filter(advisor -> guards(advisor, fallback.method(), proxy))
-            .filter(
-                advisor ->
-                    FallbackGuards.reads(advisor, annotations)
-                        || Invocation.interceptors(
-                                List.of(advisor), proxy, call.getMethod(), receiver.getClass())
-                            .isEmpty());
+            .filter(advisor -> isSelectedByFallback(advisor, receiver.getClass()));
     return new Invocation(
             proxy,
             receiver,
@@ -102,6 +99,17 @@ final class FallbackChain {
             Stream.concat(Stream.of(ExposeInvocationInterceptor.ADVISOR), guards).toList(),
             admitted -> runOwnGuardsOf(target, targetOf(target), admitted.getArguments()))
         .proceed();
+  }
+
+  /** A pointcut in code may not print its annotation, so it also counts if it skips the method. */
+  private boolean isSelectedByFallback(Advisor advisor, Class<?> type) {
+    if (!(advisor instanceof PointcutAdvisor selective)) {
+      return false;
+    }
+    Pointcut pointcut = selective.getPointcut();
+    return FallbackGuards.selects(pointcut, fallback.annotations().own())
+        || !(pointcut instanceof ExpressionPointcut
+            || pointcut.getMethodMatcher().matches(call.getMethod(), type));
   }
 
   private static @Nullable Object targetOf(@Nullable Object bean) {

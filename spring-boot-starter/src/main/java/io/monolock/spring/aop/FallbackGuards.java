@@ -4,16 +4,18 @@ package io.monolock.spring.aop;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInterceptor;
-import org.springframework.aop.Advisor;
 import org.springframework.aop.IntroductionInterceptor;
-import org.springframework.aop.PointcutAdvisor;
+import org.springframework.aop.Pointcut;
 import org.springframework.aop.aspectj.AbstractAspectJAdvice;
+import org.springframework.aop.aspectj.AspectJExpressionPointcut;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.aop.target.EmptyTargetSource;
+import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.validation.beanvalidation.MethodValidationInterceptor;
 
 /**
@@ -23,7 +25,6 @@ import org.springframework.validation.beanvalidation.MethodValidationInterceptor
 final class FallbackGuards {
 
   private static final String SECURITY = "org.springframework.security.";
-  private static final String JSR_250_SECURITY = "jakarta.annotation.security.";
   private static final String TRANSACTION = "org.springframework.transaction.";
 
   /** Their caches, retries and meters would take the fallback's result for the method's. */
@@ -42,18 +43,16 @@ final class FallbackGuards {
             || LIBRARIES.stream().anyMatch(library -> isFrom(library, advice)));
   }
 
-  /** Returns whether a guard may decide by one of these annotations, and not only by the call. */
-  static boolean reads(Advisor guard, List<Class<?>> annotations) {
-    if (isFrom(SECURITY, guard.getAdvice())) {
-      return annotations.stream()
-          .map(Class::getName)
-          .anyMatch(name -> name.startsWith(SECURITY) || name.startsWith(JSR_250_SECURITY));
-    }
-    // Pointcuts have no common accessor, but print their annotation, expression and parameters.
-    return guard instanceof PointcutAdvisor selective
-        && Stream.of(selective.getPointcut().toString().split("\\W"))
-            .anyMatch(
-                word -> annotations.stream().map(Class::getSimpleName).anyMatch(word::equals));
+  /** Pointcuts have no common accessor, but print the annotations that they look for. */
+  static boolean selects(Pointcut pointcut, List<Class<?>> annotations) {
+    // Only AspectJ's own form resolves named pointcuts. It is read by name, as AspectJ is optional.
+    Object shown =
+        pointcut instanceof AspectJExpressionPointcut
+            ? new BeanWrapperImpl(pointcut)
+                .getPropertyValue("pointcutExpression.underlyingPointcut")
+            : pointcut;
+    Set<String> words = Set.copyOf(List.of(String.valueOf(shown).split("[^\\w.$]")));
+    return annotations.stream().map(Class::getName).anyMatch(words::contains);
   }
 
   static boolean isTransaction(Advice advice) {

@@ -18,6 +18,7 @@ import java.util.function.Consumer;
 import org.aspectj.lang.JoinPoint;
 import org.aspectj.lang.annotation.Aspect;
 import org.aspectj.lang.annotation.Before;
+import org.aspectj.lang.annotation.Pointcut;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.aop.Advisor;
@@ -83,10 +84,24 @@ class FallbackAnnotationsTest {
   @Aspect
   static class Audit {
     final List<String> trace = new ArrayList<>();
+    int audits;
 
     @Before("@annotation(audited)")
     void audit(Audited audited) {
       trace.add("audit " + audited.value()[0]);
+    }
+
+    @Pointcut("@annotation(io.monolock.spring.aop.FallbackAnnotationsTest.Audited)")
+    void named() {}
+
+    @Before("named()")
+    void count() {
+      audits++;
+    }
+
+    @Before("within(*..FallbackAnnotationsTest.Reports) && !@annotation(io.monolock.spring.Locked)")
+    void denyByDefault() {
+      throw new SecurityException();
     }
 
     @Before("execution(* *..FallbackAnnotationsTest.Reports.*(..))")
@@ -148,6 +163,7 @@ class FallbackAnnotationsTest {
           assertThat(traceOf(reports.same())).containsExactlyInAnyOrder("call same", "audit draft");
           assertThat(traceOf(reports.different()))
               .containsExactlyInAnyOrder("call different", "audit final", "audit draft");
+          assertThat(audit.audits).isEqualTo(4);
         });
   }
 

@@ -160,6 +160,10 @@ class FallbackTransactionTest {
     @Locked(key = "k", waitAtMost = "0s", fallback = "refuse")
     open fun refusing() {}
 
+    @Transactional("jdbc", propagation = Propagation.NOT_SUPPORTED)
+    @Locked(key = "k", waitAtMost = "0s", fallback = "unannotated")
+    open fun optingOut() = true
+
     private fun refuse(e: LockNotAcquiredException): Unit = error(FAILURE)
 
     @Locked(key = "k", waitAtMost = "0s", fallback = "exempt")
@@ -272,6 +276,7 @@ class FallbackTransactionTest {
   fun fallbackGetsTheTransactionOfItsClassUnlessItDeclaresAnother() =
     whileBusy(OnClass::class.java) {
       assertThat(inheriting()).isTrue()
+      assertThat(optingOut()).isFalse()
       server.kill()
 
       assertThat(inheriting()).isTrue()
