@@ -4,9 +4,10 @@ package io.monolock.spring.cache;
 import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.spring.Locked;
+import java.lang.reflect.Method;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -27,9 +28,6 @@ import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils.MethodFilter;
-import reactor.core.publisher.Flux;
-import reactor.core.publisher.Mono;
-import reactor.core.scheduler.Schedulers;
 
 /**
  * Finds out whether locked code can reach a cache, as the beans are created. It can if a locked
@@ -41,6 +39,7 @@ final class LockedCaching
   private final ConfigurableListableBeanFactory beans;
   private final Set<String> reachingCache = ConcurrentHashMap.newKeySet();
   private final Set<String> lockers = ConcurrentHashMap.newKeySet();
+  private final Map<Class<?>, Set<Method>> lockedMethods = new ConcurrentHashMap<>();
   private volatile boolean isFound;
   private volatile boolean hasRedisCache;
 
@@ -58,18 +57,7 @@ final class LockedCaching
 
   /** Makes an asynchronous result end on a thread that may wait for a write. */
   @Nullable Object offEventLoop(@Nullable Object result) {
-    if (!waitsForWrites()) {
-      return result;
-    }
-    if (result instanceof Mono<?> mono) {
-      return mono.publishOn(Schedulers.boundedElastic());
-    }
-    if (result instanceof Flux<?> flux) {
-      return flux.publishOn(Schedulers.boundedElastic());
-    }
-    return result instanceof CompletableFuture<?> future
-        ? future.whenCompleteAsync((value, error) -> {}, Schedulers.boundedElastic()::schedule)
-        : result;
+    return waitsForWrites() ? EventLoops.leave(result) : result;
   }
 
   @Override
@@ -89,7 +77,7 @@ final class LockedCaching
       reachingCache.add(name);
     } else if (dependencies.stream().anyMatch(reachingCache::contains)) {
       reachingCache.add(name);
-      if (dependencies.stream().anyMatch(lockers::contains) || locks(type, anyMethod -> true)) {
+      if (dependencies.stream().anyMatch(lockers::contains) || !lockedMethodsOf(type).isEmpty()) {
         isFound = true;
       }
     }
@@ -108,7 +96,8 @@ final class LockedCaching
   }
 
   private void onCachingProxy(Advised proxy, PointcutAdvisor cache, Class<?> type) {
-    if (locks(type, method -> cache.getPointcut().getMethodMatcher().matches(method, type))) {
+    if (lockedMethodsOf(type).stream()
+        .anyMatch(method -> cache.getPointcut().getMethodMatcher().matches(method, type))) {
       isFound = true;
     }
     if (!proxy.isFrozen()
@@ -119,14 +108,13 @@ final class LockedCaching
     }
   }
 
-  private static boolean locks(Class<?> type, MethodFilter among) {
-    MethodFilter locked =
-        method ->
-            AnnotatedElementUtils.hasAnnotation(method, Locked.class) && among.matches(method);
+  private Set<Method> lockedMethodsOf(Class<?> type) {
+    MethodFilter locked = method -> AnnotatedElementUtils.hasAnnotation(method, Locked.class);
     try {
-      return !MethodIntrospector.selectMethods(type, locked).isEmpty();
+      return lockedMethods.computeIfAbsent(
+          type, any -> MethodIntrospector.selectMethods(type, locked));
     } catch (IllegalStateException | LinkageError e) {
-      return false; // The class refers to missing classes, so Spring cannot advise it either.
+      return Set.of(); // The class refers to missing classes, so Spring cannot advise it either.
     }
   }
 

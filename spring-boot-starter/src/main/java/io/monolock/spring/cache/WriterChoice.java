@@ -3,7 +3,9 @@ package io.monolock.spring.cache;
 
 import static java.util.Objects.requireNonNull;
 
+import io.monolock.blocking.BlockingLock;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -12,12 +14,14 @@ import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.aot.hint.RuntimeHints;
 import org.springframework.aot.hint.RuntimeHintsRegistrar;
+import org.springframework.aot.hint.TypeReference;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
+import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 
 /**
- * Uses the writer that waits for its writes once locked code can reach a cache. A thread of Lettuce
- * never waits, because it may have to deliver the reply itself.
+ * Uses the writer that waits for its writes if locked code can reach a cache, or if the thread has
+ * a lock.
  */
 record WriterChoice(
     LockedCaching caching, RedisCacheWriter immediate, RedisCacheWriter asynchronous)
@@ -37,9 +41,8 @@ record WriterChoice(
 
   @Override
   public RedisCacheWriter getTarget() {
-    return caching.waitsForWrites() && !Thread.currentThread().getName().startsWith("lettuce-")
-        ? immediate
-        : asynchronous;
+    boolean mayBeLocked = caching.waitsForWrites() || BlockingLock.current().isPresent();
+    return mayBeLocked && !EventLoops.isCurrent() ? immediate : asynchronous;
   }
 
   @Override
@@ -67,6 +70,19 @@ record WriterChoice(
       hints
           .proxies()
           .registerJdkProxy(AopProxyUtils.completeJdkProxyInterfaces(RedisCacheWriter.class));
+      hints
+          .reflection()
+          .registerType(RedisCacheManager.class, type -> type.withField("cacheWriter"))
+          .registerType(
+              TypeReference.of("org.springframework.data.redis.cache.DefaultRedisCacheWriter"),
+              type ->
+                  Stream.of(
+                          "asynchronousWrites",
+                          "sleepTime",
+                          "connectionFactory",
+                          "batchStrategy",
+                          "statistics")
+                      .forEach(type::withField));
     }
   }
 }

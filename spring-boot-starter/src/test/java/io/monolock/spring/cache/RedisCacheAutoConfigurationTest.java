@@ -326,6 +326,53 @@ class RedisCacheAutoConfigurationTest {
   }
 
   @Test
+  void threadWithALockAlwaysWaits() {
+    runner.run(
+        context -> {
+          Object writer =
+              context.getBean(BlockingLocker.class).withLock("price", lock -> writerOf(context));
+
+          assertThat(writer).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
+        });
+  }
+
+  static class OfTenant {
+    @CachePut(cacheNames = "price", key = "T(Thread).currentThread().name")
+    Mono<String> mono() {
+      return Mono.just("100");
+    }
+
+    @CacheEvict(cacheNames = "price", key = "T(Thread).currentThread().name")
+    CompletableFuture<String> evict() {
+      return CompletableFuture.completedFuture("100");
+    }
+
+    @CacheEvict(cacheNames = "price", allEntries = true, beforeInvocation = true)
+    CompletableFuture<String> relay(CompletableFuture<String> work) {
+      return work;
+    }
+  }
+
+  @Test
+  void otherResultsKeepTheirThreadAndCancellation() {
+    runner
+        .withUserConfiguration(Prices.class, OfTenant.class)
+        .run(
+            context -> {
+              OfTenant prices = context.getBean(OfTenant.class);
+              String key = "price::" + Thread.currentThread().getName();
+              var work = new CompletableFuture<String>();
+
+              prices.mono().block();
+              assertThat(redis.commandAsLong("EXISTS", key)).isOne();
+              assertThat(prices.evict()).isCompleted();
+              assertThat(redis.commandAsLong("EXISTS", key)).isZero();
+              prices.relay(work).cancel(true);
+              assertThat(work).isCancelled();
+            });
+  }
+
+  @Test
   void beanThatIsCreatedAfterTheManagerCountsBehindAnInterface() {
     runner
         .withBean(
