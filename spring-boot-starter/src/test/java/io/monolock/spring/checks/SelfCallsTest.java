@@ -426,12 +426,12 @@ class SelfCallsTest {
     void outer() {
       step.run();
       new Step().run();
-      new Helper().write();
+      new Ledger().write();
       Mono.fromSupplier(report).block();
     }
 
     void preview() {
-      new Helper().read();
+      new Ledger().read();
       tasks.add(new Step());
     }
 
@@ -455,7 +455,7 @@ class SelfCallsTest {
       }
     }
 
-    private class Helper {
+    class Ledger {
       public void read() {
         self.inner();
       }
