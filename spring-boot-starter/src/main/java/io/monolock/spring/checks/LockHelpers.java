@@ -12,6 +12,7 @@ import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
+import org.springframework.asm.Type;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
@@ -57,7 +58,8 @@ final class LockHelpers {
     List<Field> fields = new ArrayList<>();
     ReflectionUtils.doWithFields(
         helper, fields::add, field -> !isLibrarys(field.getDeclaringClass()));
-    return !LockedAnnotations.annotationsIn(helper).isEmpty()
+    return LockedAnnotations.annotationsIn(helper).keySet().stream()
+            .anyMatch(locked -> TAKES_WORK.matcher(Type.getMethodDescriptor(locked)).lookingAt())
         || fields.stream()
             .map(field -> field.getGenericType().getTypeName().replace('.', '/'))
             .anyMatch(type -> LOCK_TYPE.matcher(type).find())

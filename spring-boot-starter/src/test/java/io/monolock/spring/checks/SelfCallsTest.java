@@ -155,6 +155,8 @@ class SelfCallsTest {
   }
 
   static class WithoutLock implements Guarding {
+    Stock unrelated;
+
     @Override
     public void run(String key, Runnable work) {
       work.run();
