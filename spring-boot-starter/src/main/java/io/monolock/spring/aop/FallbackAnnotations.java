@@ -15,12 +15,14 @@ import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 /**
  * What a fallback declares for itself.
  *
- * @param own the types of the annotations that do not already apply to its locked method
+ * @param own the types of its annotations
+ * @param distinct those that do not already apply to its locked method
  * @param isTransactional whether the fallback itself declares a transaction
  * @param classWrites whether its class starts a writable transaction, and the locked method does
  *     not opt out
  */
-record FallbackAnnotations(List<Class<?>> own, boolean isTransactional, boolean classWrites) {
+record FallbackAnnotations(
+    List<Class<?>> own, List<Class<?>> distinct, boolean isTransactional, boolean classWrites) {
 
   /** By name, because spring-tx is optional. */
   private static final List<String> TRANSACTIONAL =
@@ -31,24 +33,27 @@ record FallbackAnnotations(List<Class<?>> own, boolean isTransactional, boolean 
   static FallbackAnnotations of(SourceSignature fallback, Method locked) {
     Method method = fallback.method();
     MergedAnnotations ofLocked = annotationsOf(locked);
-    List<String> shared =
-        Stream.concat(
-                ofLocked.stream(),
-                annotationsOf(fallback.beanClass()).stream()
-                    .filter(ofClass -> !ofLocked.isPresent(ofClass.getType())))
-            .map(FallbackAnnotations::text)
-            .toList();
+    Stream<MergedAnnotation<Annotation>> inherited =
+        annotationsOf(fallback.beanClass()).stream()
+            .filter(ofClass -> !ofLocked.isPresent(ofClass.getType()));
     return new FallbackAnnotations(
-        annotationsOf(method).stream()
-            .filter(each -> !shared.contains(text(each)))
-            .<Class<?>>map(MergedAnnotation::getType)
-            .toList(),
+        typesExcept(method, Stream.empty()),
+        typesExcept(method, Stream.concat(ofLocked.stream(), inherited)),
         transactionOf(method).isPresent(),
         transactionOf(locked).map(FallbackAnnotations::starts).orElse(true)
             && transactionOf(method.getDeclaringClass())
                 .filter(FallbackAnnotations::starts)
                 .filter(declared -> !declared.getValue("readOnly", Boolean.class).orElse(false))
                 .isPresent());
+  }
+
+  private static List<Class<?>> typesExcept(
+      Method method, Stream<MergedAnnotation<Annotation>> others) {
+    List<String> excluded = others.map(FallbackAnnotations::text).toList();
+    return annotationsOf(method).stream()
+        .filter(each -> !excluded.contains(text(each)))
+        .<Class<?>>map(MergedAnnotation::getType)
+        .toList();
   }
 
   private static boolean starts(MergedAnnotation<?> transactional) {

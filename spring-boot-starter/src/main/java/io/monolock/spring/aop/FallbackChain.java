@@ -101,15 +101,19 @@ final class FallbackChain {
         .proceed();
   }
 
-  /** A pointcut in code may not print its annotation, so it also counts if it skips the method. */
+  /**
+   * A guard of the method runs again only for another annotation. A pointcut in code may not print
+   * its annotation.
+   */
   private boolean isSelectedByFallback(Advisor advisor, Class<?> type) {
     if (!(advisor instanceof PointcutAdvisor selective)) {
       return false;
     }
     Pointcut pointcut = selective.getPointcut();
-    return FallbackGuards.selects(pointcut, fallback.annotations().own())
-        || !(pointcut instanceof ExpressionPointcut
-            || pointcut.getMethodMatcher().matches(call.getMethod(), type));
+    return pointcut.getMethodMatcher().matches(call.getMethod(), type)
+        ? FallbackGuards.selects(pointcut, fallback.annotations().distinct())
+        : !(pointcut instanceof ExpressionPointcut)
+            || FallbackGuards.selects(pointcut, fallback.annotations().own());
   }
 
   private static @Nullable Object targetOf(@Nullable Object bean) {

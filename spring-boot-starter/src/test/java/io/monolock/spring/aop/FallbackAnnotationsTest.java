@@ -41,6 +41,7 @@ class FallbackAnnotationsTest {
     String[] value();
   }
 
+  @Audited("draft") // A pointcut for methods does not see this one.
   static class Reports {
     @Locked(key = "k", waitAtMost = "0s", fallback = "archived")
     public String open(String owner) {
