@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.cache;
 
+import io.netty.util.concurrent.FastThreadLocalThread;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
@@ -8,7 +9,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 
-/** The threads of Lettuce, which must not wait for a reply that they may have to deliver. */
+/** Netty's threads, which must not wait for a reply that they may have to deliver. */
 final class EventLoops {
 
   private static final Scheduler ELSEWHERE = Schedulers.fromExecutor(EventLoops::runElsewhere);
@@ -16,7 +17,9 @@ final class EventLoops {
   private EventLoops() {}
 
   static boolean isCurrent() {
-    return Thread.currentThread().getName().startsWith("lettuce-");
+    Thread thread = Thread.currentThread();
+    // An application's thread factory may change the class or the name.
+    return thread instanceof FastThreadLocalThread || thread.getName().contains("lettuce-");
   }
 
   /** Moves the signals that arrive on such a thread. Others keep their thread and its state. */

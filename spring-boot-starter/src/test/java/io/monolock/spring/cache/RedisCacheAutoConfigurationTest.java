@@ -14,6 +14,7 @@ import io.monolock.spring.Locked;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.aop.LockedAutoConfiguration;
 import io.monolock.test.RedisServer;
+import io.netty.util.concurrent.DefaultThreadFactory;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
@@ -323,6 +324,21 @@ class RedisCacheAutoConfigurationTest {
         .run(
             context ->
                 assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false));
+  }
+
+  @Test
+  void eventLoopWithAnotherNameDoesNotWait() {
+    runner
+        .withBean(Prices.class)
+        .run(
+            context -> {
+              var writer =
+                  CompletableFuture.supplyAsync(
+                      () -> writerOf(context),
+                      task -> new DefaultThreadFactory("shop").newThread(task).start());
+
+              assertThat(writer.join()).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true);
+            });
   }
 
   @Test
