@@ -243,9 +243,9 @@ public @interface Locked {
    * apply to it, and see a call of this method. Its result is not validated. Caches, retries and
    * meters inside the lock do not apply. Its own security and aspect annotations apply next, and so
    * does its own {@code @Transactional}. Without that, a fallback for an outage gets this method's
-   * transaction. One for a busy lock gets its class's, unless that is read-only or the caller has a
-   * transaction. A plain function in place of a suspend function gets neither. Advice outside the
-   * lock, such as {@code @Retryable}, sees its result.
+   * transaction. One for a busy lock gets its class's, unless that is read-only, this method opts
+   * out of it, or the caller has a transaction. A plain function in place of a suspend function
+   * gets neither. Advice outside the lock, such as {@code @Retryable}, sees its result.
    *
    * <p>The application fails at startup if the method is missing or does not fit, if it takes
    * another exception type, or if it handles a busy lock although {@link #onBusy} is {@link
