@@ -8,6 +8,7 @@ import io.monolock.engine.queue.WaitQueues;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.StoreRequest;
+import io.monolock.internal.adapter.JobKeys;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
@@ -68,6 +69,7 @@ final class Administration {
     Flux<LockInfo> scan =
         store
             .list(prefix)
+            .filter(lock -> !JobKeys.isReserved(lock.key()))
             .onErrorMap(
                 error -> Failures.forCaller("list locks", Set.of(), Failures.fromStore(error)));
     Mono<LockInfo> closedError = Mono.error(() -> new LockerClosedException(Set.of()));
@@ -124,6 +126,7 @@ final class Administration {
     Map<Long, LockActivity> byId = new TreeMap<>();
     queues.activity().forEach(activity -> byId.put(activity.id(), activity));
     leases.activity().forEach(activity -> byId.put(activity.id(), activity));
+    byId.values().removeIf(activity -> activity.keys().stream().allMatch(JobKeys::isReserved));
     return List.copyOf(byId.values());
   }
 

@@ -7,6 +7,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import io.monolock.LockLostException;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
+import io.monolock.internal.adapter.JobKeys;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
@@ -65,44 +66,48 @@ public final class ObserverDispatcher {
     if (!checkCapacity()) {
       skippedAcquisitions.add(id);
     }
-    add(id, o -> o.asked(id, keys.asSet(), options, context));
+    add(id, keys, o -> o.asked(id, keys.asSet(), options, context));
   }
 
   public void waiting(long id, LockKeys keys) {
-    add(id, o -> o.waiting(id, keys.asSet()));
+    add(id, keys, o -> o.waiting(id, keys.asSet()));
   }
 
   public void acquired(long id, LockKeys keys, Duration waited, int attempts) {
-    add(id, o -> o.acquired(id, keys.asSet(), waited, attempts));
+    add(id, keys, o -> o.acquired(id, keys.asSet(), waited, attempts));
   }
 
   public void notAcquired(long id, LockKeys keys, Duration waited, int attempts, Throwable reason) {
-    addFinal(id, o -> o.notAcquired(id, keys.asSet(), waited, attempts, reason));
+    addFinal(id, keys, o -> o.notAcquired(id, keys.asSet(), waited, attempts, reason));
   }
 
   public void refreshed(long id, LockKeys keys) {
-    addOptional(id, o -> o.refreshed(id, keys.asSet()));
+    addOptional(id, keys, o -> o.refreshed(id, keys.asSet()));
   }
 
   public void refreshFailed(long id, LockKeys keys, StoreFailure failure) {
     addOptional(
-        id, o -> o.refreshFailed(id, keys.asSet(), Failures.forCaller("refresh", keys, failure)));
+        id,
+        keys,
+        o -> o.refreshFailed(id, keys.asSet(), Failures.forCaller("refresh", keys, failure)));
   }
 
   public void lost(long id, LockKeys keys, LockLostException.Reason reason) {
-    addFinal(id, o -> o.lost(id, keys.asSet(), reason));
+    addFinal(id, keys, o -> o.lost(id, keys.asSet(), reason));
   }
 
   public void released(long id, LockKeys keys, Duration held, boolean wasOwned) {
-    addFinal(id, o -> o.released(id, keys.asSet(), held, wasOwned));
+    addFinal(id, keys, o -> o.released(id, keys.asSet(), held, wasOwned));
   }
 
   public void abandoned(long id, LockKeys keys) {
-    addOptional(id, o -> o.abandoned(id, keys.asSet()));
+    addOptional(id, keys, o -> o.abandoned(id, keys.asSet()));
   }
 
-  private void add(long id, Consumer<LockObserver> event) {
-    if (observer != null && !skippedAcquisitions.contains(id)) {
+  private void add(long id, LockKeys keys, Consumer<LockObserver> event) {
+    if (observer != null
+        && !skippedAcquisitions.contains(id)
+        && !(keys.size() == 1 && JobKeys.isReserved(keys.asList().get(0)))) {
       backlog.incrementAndGet();
       events.add(event);
       lock.afterUnlock(this::scheduleDelivery);
@@ -110,16 +115,16 @@ public final class ObserverDispatcher {
   }
 
   /** Adds the event that ends an acquisition. */
-  private void addFinal(long id, Consumer<LockObserver> event) {
+  private void addFinal(long id, LockKeys keys, Consumer<LockObserver> event) {
     if (observer != null && !skippedAcquisitions.remove(id)) {
-      add(id, event);
+      add(id, keys, event);
     }
   }
 
   /** Adds an event that is dropped if the backlog is full. */
-  private void addOptional(long id, Consumer<LockObserver> event) {
+  private void addOptional(long id, LockKeys keys, Consumer<LockObserver> event) {
     if (checkCapacity()) {
-      add(id, event);
+      add(id, keys, event);
     }
   }
 
