@@ -204,9 +204,10 @@ public final class Leadership {
   }
 
   /**
-   * Runs a job on one instance per period, tolerating clock skew. It has no timer of its own.
-   * Trigger it at the same wall-clock time on every instance, here on the hour with {@code
-   * Clock.systemUTC()} as {@code clock}, and handle errors so that they do not end the schedule:
+   * Runs a job on one instance per period, tolerating clock skew. Unlike {@link Job}, it keeps no
+   * record of its runs. It has no timer of its own. Trigger it at the same wall-clock time on every
+   * instance, here on the hour with {@code Clock.systemUTC()} as {@code clock}, and handle errors
+   * so that they do not end the schedule:
    *
    * <pre>{@code
    * Duration hour = Duration.ofHours(1);

@@ -1,0 +1,391 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.reactor;
+
+import static java.time.Duration.ofDays;
+import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.monolock.Lock;
+import io.monolock.LockLostException;
+import io.monolock.LockNotAcquiredException;
+import io.monolock.LockObserver;
+import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
+import io.monolock.reactor.Job.Outcome;
+import io.monolock.store.InVirtualTime;
+import io.monolock.store.LockInfo;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Mono;
+import reactor.test.scheduler.VirtualTimeScheduler;
+
+class JobTest extends InVirtualTime {
+
+  private static final Duration HOUR = ofHours(1);
+  private static final Instant NOON = Instant.parse("2030-01-01T12:00:00Z");
+  private static final String RECORD = "report##record#monolock-job";
+  private static final String PAUSE = "report##pause#monolock-job";
+
+  private final PartlyFailingStore store = new PartlyFailingStore(memory);
+  private final ReactiveLocker locker =
+      builder(store).defaults(LockOptions.of(ofSeconds(30)).metadata("shop@node 1")).build();
+  private final Job first = Job.of(locker, "report");
+  private final Job second = Job.of(otherLocker(), "report");
+
+  @BeforeEach
+  void useVirtualTime() {
+    VirtualTimeScheduler.set(time);
+  }
+
+  @AfterEach
+  void useRealTime() {
+    VirtualTimeScheduler.reset();
+  }
+
+  private SignalProbe<String> trigger(Job job, long hour, Mono<String> work) {
+    return run(job.runAt(NOON.plus(ofHours(hour)), HOUR, work));
+  }
+
+  private boolean runs(Job job, long hour) {
+    SignalProbe<String> result = trigger(job, hour, Mono.just("done"));
+    assertThat(result.isPending()).isFalse();
+    assertThat(result.error).isNull();
+    return !result.values.isEmpty();
+  }
+
+  private static Mono<String> taking(Duration duration) {
+    return Mono.delay(duration).thenReturn("done");
+  }
+
+  private Job.Status status() {
+    return run(second.status()).value();
+  }
+
+  private Job.Run lastRun() {
+    return status().lastRun().orElseThrow();
+  }
+
+  private Duration ttlOf(String key) {
+    return run(memory.inspect(key)).value().remaining().orElseThrow();
+  }
+
+  @Test
+  void eachScheduledTimeRunsOnceHoweverLateItsTriggerIs() {
+    assertThat(runs(first, 0)).isTrue();
+    assertThat(isFree("report")).isTrue();
+    advanceTime(ofDays(2));
+
+    assertThat(runs(second, 0)).isFalse();
+    assertThat(runs(second, 2)).isTrue();
+    assertThat(runs(first, 0)).isFalse();
+    assertThat(runs(first, 1)).isFalse();
+  }
+
+  @Test
+  void clockThatWasFarAheadDoesNotStopTheJob() {
+    assertThat(runs(first, 0)).isTrue();
+    assertThat(runs(second, 1_000)).isTrue();
+
+    assertThat(runs(first, 1)).isTrue();
+    assertThat(runs(second, 1)).isFalse();
+    assertThat(runs(first, 1_000)).isFalse();
+  }
+
+  @Test
+  void triggerDuringARunIsSkippedAtOnce() {
+    SignalProbe<String> running = trigger(first, 0, taking(ofMinutes(90)));
+    advanceTime(HOUR);
+
+    assertThat(runs(second, 1)).isFalse();
+    assertThat(runs(first, 1)).isFalse();
+    assertThat(status().running()).isTrue();
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.RUNNING);
+    advanceTime(HOUR);
+    assertThat(running.value()).isEqualTo("done");
+  }
+
+  @Test
+  void triggerWaitsForAnotherHolderAndKeepsItsOccurrenceIfItGivesUp() {
+    Lock holder = run(otherLocker().acquire("report", HOUR)).value();
+    SignalProbe<String> tooEarly = trigger(first, 0, Mono.just("done"));
+    advanceTime(ofSeconds(11));
+    assertThat(tooEarly.error).isInstanceOf(LockNotAcquiredException.class);
+
+    SignalProbe<String> waiting = trigger(second, 0, Mono.just("done"));
+    run(holder.release());
+    advanceTime(ofSeconds(2));
+
+    assertThat(waiting.value()).isEqualTo("done");
+  }
+
+  @Test
+  void jobsThatShareAKeyKeepSeparateOccurrences() {
+    Job other = Job.of(locker, List.of("report"), "other", locker.defaults());
+
+    assertThat(runs(first, 0)).isTrue();
+    assertThat(runs(other, 0)).isTrue();
+  }
+
+  @Test
+  void statusShowsTheLastRunOnAnyInstance() {
+    assertThat(status().lastRun()).isEmpty();
+    trigger(first, 0, taking(ofSeconds(5)));
+    advanceTime(ofSeconds(5));
+    assertThat(lastRun())
+        .isEqualTo(
+            new Job.Run(
+                NOON,
+                "shop@node 1",
+                Instant.EPOCH,
+                Optional.of(ofSeconds(5)),
+                Outcome.SUCCEEDED,
+                Optional.empty()));
+
+    trigger(first, 1, Mono.error(new IllegalStateException("secret")))
+        .error(IllegalStateException.class);
+
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.FAILED);
+    assertThat(lastRun().exception()).contains(IllegalStateException.class.getName());
+    assertThat(status().lastSuccess()).contains(Instant.ofEpochSecond(5));
+    assertThat(status().running()).isFalse();
+    assertThat(run(memory.inspect(RECORD)).value().toString()).doesNotContain("secret");
+    assertThat(runs(second, 1)).isFalse();
+    assertThat(ttlOf(RECORD)).isEqualTo(ofDays(7).plusHours(2));
+  }
+
+  @Test
+  void recordOfTheFirstFormatIsRead() {
+    String stored =
+        "before=-9223372036854775808 error=java.io.IOException from=1893499200000 instance=shop%40a"
+            + " outcome=failed run=1 runner=2 scheduled=1893499200000 started=1893499200005"
+            + " success=7 to=1893499200000 took=20 ttl=3600000 unknown=1";
+    run(otherLocker()
+            .acquire(RECORD, LockOptions.of(HOUR).token("monolock-job-state-key").metadata(stored)))
+        .value();
+
+    assertThat(lastRun().instance()).isEqualTo("shop@a");
+    assertThat(lastRun().duration()).contains(Duration.ofMillis(20));
+    assertThat(runs(first, 0)).isFalse();
+    assertThat(runs(first, 1)).isTrue();
+  }
+
+  @Test
+  void cancelledRunAndLostLockAreNoSuccess() {
+    cancel(trigger(first, 0, Mono.never()));
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.CANCELLED);
+    assertThat(status().running()).isFalse();
+    assertThat(isFree("report")).isTrue();
+
+    SignalProbe<String> running = trigger(first, 1, Mono.never());
+    run(memory.forceRelease("report"));
+    advanceTime(ofSeconds(30));
+
+    running.error(LockLostException.class);
+    assertThat(lastRun().exception()).contains(LockLostException.class.getName());
+    assertThat(status().lastSuccess()).isEmpty();
+  }
+
+  @Test
+  void runThatFinishesAfterACancellationStaysRunningUntilItSucceeds() {
+    Job finishing = Job.of(locker, List.of("report"), "", locker.defaults().finishOnCancel(true));
+
+    cancel(trigger(finishing, 0, taking(ofMinutes(2))));
+    advanceTime(ofMinutes(1));
+    assertThat(status().running()).isTrue();
+    advanceTime(ofMinutes(1));
+
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.SUCCEEDED);
+    assertThat(status().running()).isFalse();
+  }
+
+  @Test
+  void runOfADeadInstanceIsAbandonedAndNotRepeated() {
+    trigger(first, 0, Mono.never());
+    store.failAll();
+    advanceTime(ofSeconds(31));
+
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.ABANDONED);
+    assertThat(status().running()).isFalse();
+    assertThat(runs(second, 0)).isFalse();
+    assertThat(runs(second, 1)).isTrue();
+  }
+
+  @Test
+  void lateOutcomeDoesNotReplaceALaterRun() {
+    trigger(first, 0, Mono.never());
+    store.failAll();
+    advanceTime(ofSeconds(31));
+    assertThat(runs(second, 1)).isTrue();
+
+    store.recover();
+    advanceTime(ofSeconds(5));
+
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.SUCCEEDED);
+    assertThat(runs(first, 1)).isFalse();
+  }
+
+  @Test
+  void triggerWaitsForTheStoreForAMinuteOrHalfThePeriod() {
+    store.failAll();
+    SignalProbe<String> often = run(first.runAt(NOON, ofSeconds(20), Mono.just("done")));
+    SignalProbe<String> hourly = trigger(first, 0, Mono.just("done"));
+    advanceTime(ofSeconds(9));
+    assertThat(often.isPending()).isTrue();
+    advanceTime(ofSeconds(1));
+    often.error(LockStoreException.class);
+    advanceTime(ofSeconds(49));
+    assertThat(hourly.isPending()).isTrue();
+    advanceTime(ofSeconds(1));
+    hourly.error(LockStoreException.class);
+
+    SignalProbe<String> carried = trigger(first, 1, Mono.just("done"));
+    advanceTime(ofSeconds(40));
+    store.recover();
+    advanceTime(ofSeconds(1));
+    assertThat(carried.value()).isEqualTo("done");
+  }
+
+  @Test
+  void triggerWaitsAsLongIfOnlyWritesFail() {
+    store.failWrites(key -> true);
+    SignalProbe<String> carried = trigger(first, 0, taking(ofSeconds(20)));
+    advanceTime(ofSeconds(40));
+    store.recover();
+    advanceTime(ofSeconds(5));
+
+    assertThat(status().running()).isTrue();
+    advanceTime(ofSeconds(20));
+    assertThat(carried.value()).isEqualTo("done");
+  }
+
+  @Test
+  void shutdownEndsTheWaitForTheStore() {
+    store.failAll();
+    SignalProbe<String> waiting = trigger(first, 0, Mono.just("done"));
+
+    locker.announceShutdown();
+    advanceTime(ofSeconds(1));
+
+    assertThat(waiting.error).isInstanceOf(LockStoreException.class);
+  }
+
+  @Test
+  void lockStaysUntilAFailedRecordIsWritten() {
+    store.failWrites(key -> !key.equals("report"));
+    SignalProbe<String> result = trigger(first, 0, Mono.just("done"));
+    advanceTime(ofSeconds(10));
+    assertThat(result.value()).isEqualTo("done");
+    advanceTime(ofMinutes(2));
+    assertThat(isFree("report")).isFalse();
+
+    store.recover();
+    advanceTime(ofSeconds(2));
+
+    assertThat(isFree("report")).isTrue();
+    assertThat(runs(second, 0)).isFalse();
+  }
+
+  @Test
+  void lockIsFreeForTheNextPeriodIfTheRecordIsNeverWritten() {
+    store.failWrites(RECORD::equals);
+    trigger(first, 0, Mono.just("done"));
+    advanceTime(ofMinutes(6));
+
+    assertThat(isFree("report")).isTrue();
+    assertThat(runs(second, 1)).isTrue();
+  }
+
+  @Test
+  void intervalCountsOnlyTheRunsOfOtherInstances() {
+    Duration interval = ofMinutes(10);
+    Mono<String> work = taking(ofMinutes(1));
+    List<SignalProbe<String>> results = new ArrayList<>();
+    for (Job job : List.of(first, first, second, second, second)) {
+      results.add(run(job.runEvery(interval, work)));
+      advanceTime(ofMinutes(4).minusSeconds(30));
+    }
+
+    assertThat(results).extracting(result -> result.values.size()).containsExactly(1, 1, 0, 0, 1);
+  }
+
+  @Test
+  void timedPauseEndsByItselfAndCanBeShortened() {
+    run(first.pause(ofDays(1)));
+    run(second.pause(ofMinutes(90)));
+    advanceTime(HOUR);
+
+    assertThat(runs(first, 0)).isFalse();
+    assertThat(status().pausedFor()).contains(ofMinutes(30));
+    advanceTime(HOUR);
+    assertThat(runs(first, 1)).isTrue();
+  }
+
+  @Test
+  void triggersRenewAPauseUntilItIsResumed() {
+    store.limitTtlTo(ofHours(3));
+    Job limited = Job.of(locker, "report");
+    run(limited.pause());
+
+    for (int hour = 0; hour < 6; hour++) {
+      advanceTime(HOUR);
+      assertThat(runs(limited, hour)).isFalse();
+    }
+    assertThat(ttlOf(PAUSE)).isEqualTo(ofHours(3));
+    assertThat(status().paused()).isTrue();
+    assertThat(status().pausedFor()).isEmpty();
+
+    run(second.resume());
+    assertThat(runs(limited, 6)).isTrue();
+    assertThat(ttlOf(RECORD)).isEqualTo(ofHours(3));
+  }
+
+  @Test
+  void invalidArgumentsAreRefused() {
+    store.limitTtlTo(ofMinutes(1));
+    Job limited = Job.of(locker, "report");
+
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> limited.runAt(NOON, HOUR, Mono.empty()))
+        .withMessageContainingAll("PT1M", "PT1H");
+    assertThatIllegalArgumentException().isThrownBy(() -> limited.pause(HOUR));
+    assertThatIllegalArgumentException().isThrownBy(() -> second.pause(Duration.ZERO));
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> Job.of(locker, List.of("report"), "", locker.defaults().permits(2)));
+  }
+
+  @Test
+  void listingsAndObserversSeeOnlyTheJobsOwnLock() {
+    List<Set<String>> acquired = new ArrayList<>();
+    ReactiveLocker observed =
+        builder(memory)
+            .observer(
+                new LockObserver() {
+                  @Override
+                  public void acquired(long id, Set<String> keys, Duration waited, int attempts) {
+                    acquired.add(keys);
+                  }
+                })
+            .build();
+    Job job = Job.of(observed, "report");
+
+    trigger(job, 0, Mono.never());
+    run(job.pause());
+
+    assertThat(acquired).containsExactly(Set.of("report"));
+    assertThat(run(observed.list("report")).values)
+        .extracting(LockInfo::key)
+        .containsExactly("report");
+    assertThat(observed.activity()).hasSize(1);
+  }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.reactor;
+
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
+import io.monolock.store.Holder;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
+import java.time.Duration;
+import java.util.function.Predicate;
+import reactor.core.publisher.Mono;
+
+/** One instance's view of a store, which can fail for some keys or limit the TTL. */
+final class PartlyFailingStore extends DelegatingLockStore {
+
+  private Predicate<String> failingWrites = key -> false;
+  private boolean failsReads;
+  private Duration longestTtl = Duration.ofDays(365);
+
+  PartlyFailingStore(LockStore store) {
+    super(store);
+  }
+
+  void failWrites(Predicate<String> keys) {
+    failingWrites = keys;
+  }
+
+  void failAll() {
+    failingWrites = key -> true;
+    failsReads = true;
+  }
+
+  void recover() {
+    failingWrites = key -> false;
+    failsReads = false;
+  }
+
+  void limitTtlTo(Duration ttl) {
+    longestTtl = ttl;
+  }
+
+  private static <T> Mono<T> outage() {
+    return Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "by test", null));
+  }
+
+  private <T> Mono<T> write(LockKeys keys, Mono<T> call) {
+    return Mono.defer(() -> keys.asList().stream().anyMatch(failingWrites) ? outage() : call);
+  }
+
+  @Override
+  public void check(LockKeys keys, Duration longest, boolean fenced) {
+    if (longest.compareTo(longestTtl) > 0) {
+      throw new IllegalArgumentException("too long");
+    }
+  }
+
+  @Override
+  public Mono<Grant> acquire(
+      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    return write(keys, super.acquire(keys, token, metadata, ttl, fenced));
+  }
+
+  @Override
+  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+    return write(keys, super.extend(keys, token, ttl));
+  }
+
+  @Override
+  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+    return write(keys, super.release(keys, token, keepFor));
+  }
+
+  @Override
+  public Mono<Holder> inspect(String key) {
+    return Mono.defer(() -> failsReads ? outage() : super.inspect(key));
+  }
+}
