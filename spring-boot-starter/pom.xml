@@ -357,7 +357,7 @@
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-javadoc-plugin</artifactId>
         <configuration>
-          <excludePackageNames>io.monolock.spring.aop.context:io.monolock.spring.aop.keys:io.monolock.spring.aop.response:io.monolock.spring.aop.signature:io.monolock.spring.cache:io.monolock.spring.checks:io.monolock.spring.checks.refusal:io.monolock.spring.properties:io.monolock.spring.shutdown:io.monolock.spring.transaction</excludePackageNames>
+          <excludePackageNames>io.monolock.spring.aop.context:io.monolock.spring.aop.keys:io.monolock.spring.aop.response:io.monolock.spring.aop.signature:io.monolock.spring.cache:io.monolock.spring.checks:io.monolock.spring.checks.refusal:io.monolock.spring.jobs:io.monolock.spring.properties:io.monolock.spring.shutdown:io.monolock.spring.transaction</excludePackageNames>
         </configuration>
       </plugin>
     </plugins>

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.micrometer;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.micrometer.core.instrument.TimeGauge;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
 import io.monolock.Lock;
@@ -57,6 +59,10 @@ class DashboardTest {
     metered.time.advanceTimeBy(TTL);
     metered.store.onAcquire = FaultyStore.fails(StoreProblem.Reason.PERMISSION, false);
     metered.run(metered.locker.acquire("d", TTL));
+    // The starter registers this gauge, and the recipe tests check its name.
+    TimeGauge.builder("monolock.job.last.success", () -> 0, MILLISECONDS)
+        .tag("name", "job")
+        .register(prometheus);
     scrape = prometheus.scrape().lines().filter(line -> !line.startsWith("#")).toList();
   }
 

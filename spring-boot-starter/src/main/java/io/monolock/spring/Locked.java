@@ -62,6 +62,13 @@ import org.springframework.aot.hint.annotation.Reflective;
  * post-processor. Interface methods include those of HTTP interface clients, Spring Data
  * repositories and lambdas.
  *
+ * <h2>Scheduled methods</h2>
+ *
+ * <p>The scheduler's calls of a {@code @Scheduled} method run once per trigger across all
+ * instances, by the rules of {@link io.monolock.reactor.Job}. Retries belong to their run. A method
+ * with permits, a shared lock, a fallback for a busy lock, or a {@link #waitAtMost} above zero
+ * without {@link OnBusy#SKIP} only takes its lock, as does any call by hand.
+ *
  * <h2>Threads and thread-local values</h2>
  *
  * <p>A {@code Mono} or {@code Flux} method runs on the locker's {@code publishOn} scheduler, and
@@ -194,9 +201,8 @@ public @interface Locked {
   String waitAtMost() default "";
 
   /**
-   * Sets how long a single attempt waits for an unavailable store, so that a short outage does not
-   * skip a scheduled job. With {@link #holdAtLeast}, both that and {@link #ttl} must be twice as
-   * long for all of it to apply. See {@link
+   * Sets how long a single attempt or a job's trigger waits for an unavailable store. A job's
+   * default is a minute or half its period, whichever is shorter. See {@link
    * io.monolock.LockOptions#waitForStore(java.time.Duration)}.
    *
    * @return a duration, or empty for the locker's default

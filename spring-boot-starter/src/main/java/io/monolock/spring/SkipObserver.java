@@ -4,8 +4,9 @@ package io.monolock.spring;
 import java.lang.reflect.Method;
 
 /**
- * Observes calls skipped by {@link Locked.OnBusy#SKIP}. Every bean of this type is notified; with
- * Micrometer, a built-in one maintains the counter {@code monolock.skipped}.
+ * Observes calls skipped by {@link Locked.OnBusy#SKIP}, and skipped triggers of jobs. Every bean of
+ * this type is notified; with Micrometer, a built-in one maintains the counter {@code
+ * monolock.skipped}.
  */
 @FunctionalInterface
 public interface SkipObserver {
@@ -23,4 +24,13 @@ public interface SkipObserver {
    * @param method the annotated method
    */
   void skipped(Method method);
+
+  /**
+   * Called instead of {@link #skipped} for the trigger of a paused job. By default it calls that.
+   *
+   * @param method the annotated method
+   */
+  default void paused(Method method) {
+    skipped(method);
+  }
 }

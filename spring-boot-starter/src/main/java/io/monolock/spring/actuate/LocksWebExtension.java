@@ -43,7 +43,7 @@ import reactor.core.publisher.Mono;
 @SuppressWarnings("deprecation") // Spring Boot 3.5 does not recognize JSpecify's @Nullable
 class LocksWebExtension {
 
-  private static final int FORBIDDEN = 403;
+  static final int FORBIDDEN = 403;
   private static final int CONFLICT = 409;
 
   private final LocksEndpoint endpoint;
@@ -98,7 +98,7 @@ class LocksWebExtension {
                 .map(held -> ok(new Release(key, held, held ? null : hints.forMiss(key)))));
   }
 
-  private static WebEndpointResponse<Object> respond(
+  static WebEndpointResponse<Object> respond(
       Supplier<Mono<WebEndpointResponse<Object>>> operation) {
     try {
       return operation.get().blockOptional().orElseThrow();
@@ -111,7 +111,7 @@ class LocksWebExtension {
     }
   }
 
-  private static WebEndpointResponse<Object> ok(Object body) {
+  static WebEndpointResponse<Object> ok(Object body) {
     return new WebEndpointResponse<>(body);
   }
 
@@ -121,7 +121,7 @@ class LocksWebExtension {
         WebEndpointResponse.STATUS_NOT_FOUND);
   }
 
-  private static WebEndpointResponse<Object> failure(int status, @Nullable String message) {
+  static WebEndpointResponse<Object> failure(int status, @Nullable String message) {
     return new WebEndpointResponse<>(new Failure(String.valueOf(message), null), status);
   }
 

@@ -6,8 +6,10 @@ import io.monolock.spring.Locked;
 import io.monolock.spring.Locked.OnBusy;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
@@ -23,7 +25,11 @@ final class LockSettings {
   private final List<UnaryOperator<LockOptions>> settings;
   private final boolean asksForFencing;
 
-  private LockSettings(List<UnaryOperator<LockOptions>> settings, boolean asksForFencing) {
+  private final Set<String> attributes;
+
+  private LockSettings(
+      List<UnaryOperator<LockOptions>> settings, boolean asksForFencing, Set<String> attributes) {
+    this.attributes = Set.copyOf(attributes);
     this.settings = List.copyOf(settings);
     this.asksForFencing = asksForFencing;
   }
@@ -42,6 +48,11 @@ final class LockSettings {
     return asksForFencing || !options.fenced() || canBeFenced(options, keys)
         ? options
         : options.fenced(false);
+  }
+
+  /** Returns whether the annotation has that duration or number. */
+  boolean sets(String attribute) {
+    return attributes.contains(attribute);
   }
 
   private static boolean isSemaphore(LockOptions options) {
@@ -73,7 +84,8 @@ final class LockSettings {
     parser.flag("fair", LockOptions::fair);
     parser.flag("holdUntilCommit", LockOptions::holdUntilCommit);
     LockSettings parsed =
-        new LockSettings(parser.settings, locked.getBooleanArray("fenced").length == 1);
+        new LockSettings(
+            parser.settings, locked.getBooleanArray("fenced").length == 1, parser.given);
     // Invalid options must fail at startup. Each expression yields at least one key.
     int keys = Math.max(1, locked.getStringArray("keys").length);
     LockOptions options = parsed.applyTo(ANY_DEFAULTS, keys);
@@ -116,6 +128,7 @@ final class LockSettings {
     private static final Pattern NUMBER = Pattern.compile("[+-]?\\d+");
 
     final List<UnaryOperator<LockOptions>> settings = new ArrayList<>();
+    final Set<String> given = new HashSet<>();
     private final MergedAnnotation<Locked> locked;
     private final UnaryOperator<String> resolver;
 
@@ -135,6 +148,7 @@ final class LockSettings {
       String text = resolver.apply(locked.getString(attribute));
       if (!text.isEmpty()) {
         Duration value = duration(attribute, text);
+        given.add(attribute);
         settings.add(options -> option.apply(options, value));
       }
     }
@@ -182,6 +196,7 @@ final class LockSettings {
                 values[0],
                 source));
       }
+      given.add(attribute);
       int value = isLiteral ? values[0] : integer(stringForm, source);
       settings.add(options -> option.apply(options, value));
       return true;

@@ -5,8 +5,10 @@ import io.monolock.ReactiveLocker;
 import io.monolock.spring.SkipObserver;
 import io.monolock.spring.checks.DeclarationSource;
 import io.monolock.spring.checks.LockedClass;
+import io.monolock.spring.jobs.JobSource;
 import io.monolock.spring.transaction.Transactions;
 import java.lang.reflect.Method;
+import java.util.Optional;
 import org.aopalliance.aop.Advice;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
@@ -19,7 +21,7 @@ import org.springframework.beans.factory.SmartInitializingSingleton;
 
 /** Selects the methods to lock, and orders the lock relative to other advice. */
 final class LockedAdvisor
-    implements PointcutAdvisor, DeclarationSource, SmartInitializingSingleton {
+    implements PointcutAdvisor, DeclarationSource, JobSource, SmartInitializingSingleton {
 
   /** Outside the transaction advice, which has the lowest precedence by default. */
   static final int ORDER = LOWEST_PRECEDENCE - 1_000;
@@ -54,6 +56,12 @@ final class LockedAdvisor
   @Override
   public int getOrder() {
     return ORDER;
+  }
+
+  @Override
+  public Optional<JobLock> lockOf(Method method, Class<?> type, @Nullable Object target) {
+    return Optional.ofNullable(methods.of(method, type))
+        .map(locked -> new LockOfJob(methods, locked, target, skipObservers));
   }
 
   @Override

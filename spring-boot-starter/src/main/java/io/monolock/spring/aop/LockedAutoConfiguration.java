@@ -11,6 +11,7 @@ import io.monolock.spring.aop.keys.AttributeResolver;
 import io.monolock.spring.aop.keys.KeyExpressions;
 import io.monolock.spring.checks.ChecksConfiguration;
 import io.monolock.spring.checks.DeclarationSource;
+import io.monolock.spring.jobs.ScheduledJobs;
 import io.monolock.spring.transaction.TransactionPostProcessor;
 import io.monolock.spring.transaction.Transactions;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +63,11 @@ public final class LockedAutoConfiguration {
   @Bean
   static RetryPlacement monolockRetryPlacement() {
     return new RetryPlacement();
+  }
+
+  @Bean
+  static ScheduledJobs monolockScheduledJobs() {
+    return new ScheduledJobs();
   }
 
   @Bean

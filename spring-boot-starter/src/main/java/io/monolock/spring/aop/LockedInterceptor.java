@@ -5,9 +5,13 @@ import io.monolock.LockException;
 import io.monolock.LockOptions;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.reactor.LockOperators;
+import io.monolock.reactor.internal.JobRun;
 import io.monolock.reactor.internal.ThreadBinding;
 import io.monolock.spring.SkipObserver;
+import io.monolock.spring.jobs.JobCall;
+import io.monolock.spring.jobs.JobSteps;
 import io.monolock.spring.transaction.Transactions;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -128,8 +132,15 @@ final class LockedInterceptor implements MethodInterceptor {
   }
 
   private Mono<Object> lockOne(LockedCall call, Mono<Object> work) {
-    Mono<Object> protectedWork = call.cancellation().protect(work);
-    return Mono.deferContextual(context -> Mono.from(lock(call, context, protectedWork)));
+    return Mono.deferContextual(
+        context -> {
+          JobRun run = runOf(call, JobCall.of(context, call.method().method()));
+          Mono<Object> protectedWork =
+              call.cancellation().protect(run == null ? work : run.underLock(work).singleOrEmpty());
+          return run == null
+              ? Mono.from(lock(call, context, protectedWork))
+              : run.around(Flux.defer(() -> lock(call, context, protectedWork))).singleOrEmpty();
+        });
   }
 
   private Mono<Object> withRecovery(
@@ -139,11 +150,36 @@ final class LockedInterceptor implements MethodInterceptor {
   }
 
   private Flux<Object> many(LockedCall call) {
-    Flux<Object> work = call.cancellation().protect(Flux.defer(call::proceed));
+    Flux<Object> work = Flux.defer(call::proceed);
+    Flux<Object> locked =
+        Flux.deferContextual(
+            context -> {
+              JobRun run = runOf(call, JobCall.of(context, call.method().method()));
+              Flux<Object> protectedWork =
+                  call.cancellation().protect(run == null ? work : run.underLock(work));
+              return run == null
+                  ? lock(call, context, protectedWork)
+                  : run.around(Flux.defer(() -> lock(call, context, protectedWork)));
+            });
     return call.cancellation()
-        .around(
-            Flux.deferContextual(context -> lock(call, context, work))
-                .onErrorResume(error -> recover(call, error, LockedCall::proceed)));
+        .around(locked.onErrorResume(error -> recover(call, error, LockedCall::proceed)));
+  }
+
+  /** Returns the run of a call from the scheduler, and null for any other. */
+  private @Nullable JobRun runOf(LockedCall call, @Nullable JobCall job) {
+    if (job == null) {
+      return null;
+    }
+    LockedMethod method = call.method();
+    Optional<Duration> waitForStore =
+        Optional.of(call.options().waitForStore())
+            .filter(time -> !time.isZero() || method.settings().sets("waitForStore"));
+    return job.run(
+        call.locker(),
+        call.keys(),
+        call.options(),
+        waitForStore,
+        skip -> reportSkip(method, skip.name(), skip == JobRun.Skip.PAUSED));
   }
 
   private Publisher<Object> lock(LockedCall call, ContextView context, Publisher<Object> work) {
@@ -161,18 +197,22 @@ final class LockedInterceptor implements MethodInterceptor {
     BlockingLocker locker =
         BlockingLocker.of(call.locker()).interruptOnLoss(method.interruptOnLoss());
     BlockingLocker.Body<Optional<Object>, Throwable> body = lock -> call.proceedBlocking();
+    JobSteps.Locking locking =
+        work ->
+            transactions == null
+                ? locker.withLock(call.keys(), call.options(), work)
+                : transactions.run(call.request(), locker, work);
+    JobRun run = runOf(call, JobCall.ofThread(method.method()));
     try {
       Optional<Object> result =
-          transactions == null
-              ? locker.withLock(call.keys(), call.options(), body)
-              : transactions.run(call.request(), locker, body);
+          run == null ? locking.run(body) : JobSteps.attempt(run, locking, body);
       return result.orElse(null);
     } catch (LockException error) {
       if (!call.isSkipped(error)) {
         boolean hasTransaction = transactions != null && transactions.enclosesThread();
         return call.fallbackFor(error, hasTransaction).orElseThrow(() -> error).invoke();
       }
-      reportSkip(method, error);
+      reportSkip(method, error.getMessage(), false);
       if (method.result() == ResultType.ASYNC_FUTURE) {
         return CompletableFuture.completedFuture(null);
       }
@@ -184,7 +224,7 @@ final class LockedInterceptor implements MethodInterceptor {
   private Publisher<Object> recover(
       LockedCall call, Throwable error, Function<LockedCall, Publisher<Object>> runFallback) {
     if (call.isSkipped(error)) {
-      return Mono.fromRunnable(() -> reportSkip(call.method(), error));
+      return Mono.fromRunnable(() -> reportSkip(call.method(), error.getMessage(), false));
     }
     return Flux.deferContextual(
         caller ->
@@ -195,10 +235,16 @@ final class LockedInterceptor implements MethodInterceptor {
                 .orElseGet(() -> Mono.error(error)));
   }
 
-  private void reportSkip(LockedMethod method, Throwable busy) {
-    LOG.debug("{} was skipped: {}", method, busy.getMessage());
+  private void reportSkip(LockedMethod method, @Nullable String reason, boolean isPaused) {
+    LOG.debug("{} was skipped: {}", method, reason);
     try {
-      skipObservers.forEach(observer -> observer.skipped(method.method()));
+      for (SkipObserver observer : skipObservers) {
+        if (isPaused) {
+          observer.paused(method.method());
+        } else {
+          observer.skipped(method.method());
+        }
+      }
     } catch (RuntimeException e) {
       LOG.warn("A SkipObserver failed for {}", method, e);
     }

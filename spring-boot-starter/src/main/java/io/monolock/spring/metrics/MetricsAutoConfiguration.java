@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.metrics;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.TimeGauge;
 import io.micrometer.observation.ObservationRegistry;
 import io.monolock.micrometer.MicrometerLockObserver;
 import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.spring.jobs.ScheduledJob;
+import io.monolock.spring.jobs.ScheduledJobs;
 import io.monolock.spring.properties.BooleanProperties;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
@@ -51,6 +57,21 @@ public final class MetricsAutoConfiguration {
   @Bean
   SkipCounter monolockSkipCounter(MeterRegistry meters) {
     return new SkipCounter(meters);
+  }
+
+  @Bean
+  SmartInitializingSingleton monolockJobMeters(
+      MeterRegistry meters, ObjectProvider<ScheduledJobs> jobs) {
+    return () -> jobs.ifAvailable(all -> all.forEach(job -> addGauge(job, meters)));
+  }
+
+  private static void addGauge(ScheduledJob job, MeterRegistry meters) {
+    job.readLastSuccess();
+    TimeGauge.builder(
+            "monolock.job.last.success", () -> job.lastSuccess().toEpochMilli(), MILLISECONDS)
+        .description("When the job last succeeded on any instance, since the epoch")
+        .tag("name", job.name())
+        .register(meters);
   }
 
   static final class Enabled implements Condition {

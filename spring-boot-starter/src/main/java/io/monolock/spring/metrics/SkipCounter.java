@@ -15,17 +15,30 @@ record SkipCounter(MeterRegistry meters) implements SkipObserver {
   /** Registers the counter at zero, so that the first skip appears as an increase. */
   @Override
   public void maySkip(Method method) {
-    Counter unused = of(method);
+    Counter unused = skips(method);
   }
 
   @Override
   public void skipped(Method method) {
-    of(method).increment();
+    skips(method).increment();
   }
 
-  private Counter of(Method method) {
-    return Counter.builder("monolock.skipped")
-        .description("@Locked calls that were skipped because the lock was busy")
+  @Override
+  public void paused(Method method) {
+    of(method, "monolock.job.paused", "Triggers that were skipped because the job was paused")
+        .increment();
+  }
+
+  private Counter skips(Method method) {
+    return of(
+        method,
+        "monolock.skipped",
+        "@Locked calls that were skipped because the lock was busy or the job had run");
+  }
+
+  private Counter of(Method method, String name, String description) {
+    return Counter.builder(name)
+        .description(description)
         .tag("class", method.getDeclaringClass().getName())
         .tag("method", method.getName())
         .register(meters);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.docs;
 
+import org.springframework.scheduling.annotation.EnableScheduling;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -8,10 +9,12 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.reactor.Job;
 import io.monolock.reactor.Leadership;
 import io.monolock.spring.Locked;
-import io.monolock.spring.Locked.OnBusy;
 import io.monolock.spring.WebApp;
+import io.monolock.spring.jobs.ScheduledJob;
+import io.monolock.spring.jobs.ScheduledJobs;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.io.IOException;
@@ -20,9 +23,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -56,6 +61,7 @@ class Snippets {
   private static WebApp app;
   private static ReactiveLocker locker;
 
+  @EnableScheduling
   @EnableAutoConfiguration
   @Import({PaymentController.class, Jobs.class, Reports.class})
   static class App {}
@@ -77,13 +83,7 @@ class Snippets {
     }
 
     @Scheduled(cron = "0 0 * * * *")
-    @Locked(
-        key = "hourly-report",
-        onBusy = OnBusy.SKIP,
-        holdAtLeast = "30m",
-        waitForStore = "1m",
-        ttl = "2m",
-        finishOnCancel = true)
+    @Locked(key = "hourly-report")
     public Mono<Void> writeReport() {
       return reports.write().timeout(Duration.ofMinutes(5));
     }
@@ -193,10 +193,17 @@ class Snippets {
   }
 
   @Test
-  void scheduledJobSkipsLaterTriggersInSameHour() {
-    app.bean(Jobs.class).writeReport().repeat(2).blockLast(TIMEOUT);
+  void hourlyJobIsListedAsRunningOncePerTrigger() {
+    assertThat(app.bean(ScheduledJobs.class).all())
+        .singleElement()
+        .extracting(ScheduledJob::keys)
+        .asInstanceOf(InstanceOfAssertFactories.COLLECTION)
+        .containsExactly("hourly-report");
+    int earlier = app.bean(Reports.class).written.get();
 
-    assertThat(app.bean(Reports.class).written).hasValue(1);
+    app.bean(Jobs.class).writeReport().block(TIMEOUT);
+
+    assertThat(app.bean(Reports.class).written).hasValueGreaterThan(earlier);
   }
 
   @Test
@@ -222,18 +229,13 @@ class Snippets {
   }
 
   static Flux<String> hourly(ReactiveLocker locker, InstantSource clock, Mono<String> job) {
-    LockOptions options =
-        locker
-            .defaults()
-            .waitForStore(Duration.ofMinutes(1))
-            .ttl(Duration.ofMinutes(2))
-            .finishOnCancel(true);
-    Leadership leadership = Leadership.of(locker, "hourly-report", options);
+    Job report = Job.of(locker, "hourly-report");
     Duration hour = Duration.ofHours(1);
 
     Flux<String> results =
-        Mono.defer(() -> Mono.delay(hour.minusMillis(clock.millis() % hour.toMillis())))
-            .then(leadership.oncePer(hour, job.timeout(Duration.ofMinutes(5))))
+        Mono.fromSupplier(() -> clock.instant().truncatedTo(ChronoUnit.HOURS).plus(hour))
+            .delayUntil(time -> Mono.delay(Duration.between(clock.instant(), time)))
+            .flatMap(time -> report.runAt(time, hour, job))
             .doOnError(error -> log.warn("Hourly report failed", error))
             .onErrorComplete()
             .repeat();

@@ -21,7 +21,7 @@ import org.springframework.context.annotation.Import;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
-/** Redis restarts while a job with the settings of the hourly recipe runs. */
+/** Redis restarts while a job with a minimum hold runs. */
 @Tag("thorough")
 class RestartDuringJobTest {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring.docs.interval;
+package io.monolock.spring.jobs;
 
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -30,8 +30,8 @@ import org.springframework.scheduling.config.IntervalTask;
 import org.springframework.scheduling.config.ScheduledTaskHolder;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-/** Triggers a job in virtual time on instances that started at different times. */
-class Snippets {
+/** A minimum hold alone spaces the calls of instances that started at different times. */
+class MinimumHoldTest {
 
   private final VirtualTimeScheduler time = VirtualTimeScheduler.create();
   private final InMemoryLockStore store = InMemoryLockStore.create(time);

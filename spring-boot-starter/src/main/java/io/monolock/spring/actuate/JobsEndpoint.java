@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.actuate;
+
+import static io.monolock.spring.actuate.LocksWebExtension.FORBIDDEN;
+import static io.monolock.spring.actuate.LocksWebExtension.failure;
+import static io.monolock.spring.actuate.LocksWebExtension.respond;
+
+import io.monolock.reactor.Job;
+import io.monolock.spring.jobs.ScheduledJob;
+import io.monolock.spring.jobs.ScheduledJobs;
+import io.monolock.spring.properties.EndpointProperties;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.Function;
+import org.springframework.boot.actuate.endpoint.OperationResponseBody;
+import org.springframework.boot.actuate.endpoint.annotation.DeleteOperation;
+import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
+import org.springframework.boot.actuate.endpoint.annotation.WriteOperation;
+import org.springframework.boot.actuate.endpoint.web.WebEndpointResponse;
+import org.springframework.boot.actuate.endpoint.web.annotation.WebEndpoint;
+import org.springframework.boot.convert.DurationStyle;
+import org.springframework.lang.Nullable;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/**
+ * Shows the state of this application's jobs across all instances, and pauses them. The operations
+ * block, as those of {@link LocksWebExtension} do.
+ */
+@WebEndpoint(id = "lockedjobs")
+@SuppressWarnings("deprecation") // Spring Boot 3.5 does not recognize JSpecify's @Nullable
+class JobsEndpoint {
+
+  private final ScheduledJobs jobs;
+  private final EndpointProperties properties;
+
+  JobsEndpoint(ScheduledJobs jobs, EndpointProperties properties) {
+    this.jobs = jobs;
+    this.properties = properties;
+  }
+
+  @ReadOperation
+  WebEndpointResponse<Object> jobs() {
+    return respond(
+        () ->
+            Flux.fromIterable(jobs.all())
+                .flatMapSequential(JobsEndpoint::describe)
+                .collectList()
+                .map(all -> LocksWebExtension.ok(new Jobs(all))));
+  }
+
+  @WriteOperation
+  WebEndpointResponse<Object> pause(String job, @Nullable String duration) {
+    return change(job, stored -> duration == null ? stored.pause() : stored.pause(parse(duration)));
+  }
+
+  @DeleteOperation
+  WebEndpointResponse<Object> resume(String job) {
+    return change(job, Job::resume);
+  }
+
+  private WebEndpointResponse<Object> change(String name, Function<Job, Mono<Void>> change) {
+    if (!properties.jobPauseEnabled()) {
+      return failure(
+          FORBIDDEN, "Pausing is disabled. Set monolock.endpoint.job-pause-enabled=true.");
+    }
+    for (ScheduledJob job : jobs.all()) {
+      if (job.name().equals(name)) {
+        return respond(
+            () -> change.apply(job.stored()).then(describe(job)).map(LocksWebExtension::ok));
+      }
+    }
+    List<String> names = jobs.all().stream().map(ScheduledJob::name).toList();
+    return failure(
+        WebEndpointResponse.STATUS_NOT_FOUND, "job must be one of " + names + ", was " + name);
+  }
+
+  /** Spring would take a bare number for milliseconds. */
+  private static Duration parse(String duration) {
+    if (duration.matches("[+-]?\\d+[a-zA-Z]+|P.+")) {
+      return DurationStyle.detectAndParse(duration);
+    }
+    throw new IllegalArgumentException(
+        "duration must be a number with a unit, like 30m or 2h, was " + duration);
+  }
+
+  private static Mono<State> describe(ScheduledJob job) {
+    return job.stored()
+        .status()
+        .map(
+            status ->
+                new State(
+                    job.name(),
+                    List.copyOf(job.keys()),
+                    job.schedules(),
+                    status.running(),
+                    status.paused(),
+                    status.pausedFor().map(Duration::toMillis).orElse(null),
+                    status.lastRun().map(Run::of).orElse(null),
+                    status.lastSuccess().map(Instant::toString).orElse(null)));
+  }
+
+  record Jobs(List<State> jobs) implements OperationResponseBody {}
+
+  record State(
+      String name,
+      List<String> keys,
+      List<String> schedules,
+      boolean running,
+      boolean paused,
+      @Nullable Long pausedForMillis,
+      @Nullable Run lastRun,
+      @Nullable String lastSuccess)
+      implements OperationResponseBody {}
+
+  record Run(
+      String scheduledAt,
+      String instance,
+      String startedAt,
+      @Nullable Long durationMillis,
+      String outcome,
+      @Nullable String exception) {
+
+    static Run of(Job.Run run) {
+      return new Run(
+          run.scheduledAt().toString(),
+          run.instance(),
+          run.startedAt().toString(),
+          run.duration().map(Duration::toMillis).orElse(null),
+          run.outcome().name().toLowerCase(Locale.ROOT),
+          run.exception().orElse(null));
+    }
+  }
+}

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.spring.jobs;
+
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
+import io.monolock.reactor.internal.JobStore;
+import io.monolock.reactor.internal.JobTrigger;
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.aop.Advisor;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopInfrastructureBean;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.core.MethodIntrospector;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.annotation.Schedules;
+import org.springframework.scheduling.annotation.SchedulingConfigurer;
+import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils.MethodFilter;
+
+/**
+ * The jobs of one application context. Being unordered, this post-processor sees a bean after all
+ * advice has been added and before Spring schedules it, and the scheduler after other configurers.
+ */
+public final class ScheduledJobs
+    implements BeanPostProcessor, SchedulingConfigurer, AopInfrastructureBean {
+
+  private static final Logger LOG = LoggerFactory.getLogger(ScheduledJobs.class);
+
+  private final Map<String, ScheduledJob> byName = new ConcurrentHashMap<>();
+  private final Map<Class<?>, Set<Method>> scheduledMethods = new ConcurrentHashMap<>();
+  private final List<Consumer<ScheduledJob>> listeners = new CopyOnWriteArrayList<>();
+
+  /** Created by Spring. */
+  public ScheduledJobs() {}
+
+  /** Returns the jobs that run once per trigger, by name. */
+  public List<ScheduledJob> all() {
+    return byName.values().stream()
+        .filter(job -> !job.schedules().isEmpty())
+        .sorted(Comparator.comparing(ScheduledJob::name))
+        .toList();
+  }
+
+  /** Passes each such job to the listener at least once, now or when it is scheduled. */
+  public void forEach(Consumer<ScheduledJob> listener) {
+    listeners.add(listener);
+    all().forEach(listener);
+  }
+
+  @Override
+  public Object postProcessAfterInitialization(Object bean, String name) {
+    List<Advised> proxies = new ArrayList<>();
+    for (Object each = bean;
+        each instanceof Advised proxy;
+        each = AopProxyUtils.getSingletonTarget(each)) {
+      proxies.add(proxy);
+    }
+    for (Advised proxy : proxies) {
+      for (Advisor advisor : proxy.getAdvisors()) {
+        if (advisor instanceof JobSource source) {
+          register(bean, name, source, proxies);
+          return bean;
+        }
+      }
+    }
+    return bean;
+  }
+
+  private void register(Object bean, String name, JobSource source, List<Advised> proxies) {
+    Class<?> type = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
+    Object target = AopProxyUtils.getSingletonTarget(proxies.get(proxies.size() - 1));
+    MethodFilter scheduled =
+        method ->
+            !AnnotatedElementUtils.getMergedRepeatableAnnotations(
+                    method, Scheduled.class, Schedules.class)
+                .isEmpty();
+    for (Method method :
+        scheduledMethods.computeIfAbsent(
+            type, any -> MethodIntrospector.selectMethods(type, scheduled))) {
+      source
+          .lockOf(method, type, target)
+          .map(lock -> new ScheduledJob(name, method, taskNames(bean, method), lock))
+          .ifPresent(
+              job -> {
+                byName.put(job.name(), job);
+                JobAdvice.addTo(proxies, job);
+              });
+    }
+  }
+
+  /** A plain method is named by its declaring class, and a reactive one by the bean's class. */
+  private static Set<String> taskNames(Object bean, Method method) {
+    return Stream.of(
+            bean.getClass(),
+            AopUtils.selectInvocableMethod(method, bean.getClass()).getDeclaringClass())
+        .map(owner -> owner.getName() + "." + method.getName())
+        .collect(toUnmodifiableSet());
+  }
+
+  @Override
+  public void configureTasks(ScheduledTaskRegistrar tasks) {
+    TaskScheduler scheduler = tasks.getScheduler();
+    if (scheduler != null) {
+      tasks.setTaskScheduler(new JobScheduler(scheduler, this));
+    }
+  }
+
+  /**
+   * Returns whether a task belongs to a job that runs once per trigger, and notes its schedule.
+   *
+   * @param period the longest time between two triggers
+   */
+  boolean accept(Runnable task, String schedule, Supplier<Duration> period) {
+    boolean isAccepted = false;
+    for (ScheduledJob job : byName.values()) {
+      if (job.taskNames.contains(task.toString())
+          && job.lock.runsOncePerTrigger()
+          && canRecord(job, period)) {
+        isAccepted = true;
+        if (job.addSchedule(schedule)) {
+          job.lock.announceSkips();
+          listeners.forEach(listener -> listener.accept(job));
+        }
+      }
+    }
+    return isAccepted;
+  }
+
+  private static boolean canRecord(ScheduledJob job, Supplier<Duration> period) {
+    Duration longest = JobStore.longestTtl(job.lock.locker(), job.name());
+    if (longest.equals(JobTrigger.LONGEST) || longest.compareTo(period.get()) >= 0) {
+      return true;
+    }
+    LOG.warn(
+        "The job {} runs on every instance that gets its lock, and cannot be paused: its store keeps"
+            + " a record for at most {}, which is less than the period of {}. Raise the quorum's"
+            + " largestTtl, or set onBusy = SKIP and holdAtLeast.",
+        job.name(),
+        longest,
+        period.get());
+    return false;
+  }
+}
