@@ -5,6 +5,7 @@ import static io.monolock.store.StoreProblem.Reason.TIMEOUT;
 import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
 import static java.util.stream.Collectors.groupingBy;
 
+import io.monolock.internal.adapter.JobKeys;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockStore;
@@ -39,7 +40,18 @@ final class QuorumInspection {
   /** Waits for more than a majority if it disagrees, because a member can have a stale holder. */
   Mono<Holder> inspect(String key) {
     return Broadcast.of(quorum, member -> member.store.inspect(key).singleOptional())
-        .ask(this::majorityHolder);
+        .ask(JobKeys.isOverwritten(key) ? this::latestValue : this::majorityHolder);
+  }
+
+  /** Any majority has a member with the last write, which is the one that expires last. */
+  private @Nullable Mono<Holder> latestValue(Broadcast<Optional<Holder>> broadcast) {
+    if (broadcast.answers().size() < quorum.majority()) {
+      return broadcast.pending() > 0 ? null : Mono.error(broadcast.failure(TIMEOUT));
+    }
+    return Mono.justOrEmpty(
+        broadcast.answers().values().stream()
+            .flatMap(Optional::stream)
+            .max(Comparator.comparing(Holder::remaining, MemberGrant.NEVER_LAST)));
   }
 
   private @Nullable Mono<Holder> majorityHolder(Broadcast<Optional<Holder>> broadcast) {
