@@ -2,6 +2,7 @@
 package io.monolock.reactor;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.Objects.requireNonNullElse;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.monolock.LockOptions;
@@ -18,7 +19,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.UUID;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -46,9 +47,9 @@ public final class Job {
     SUCCEEDED,
     /** Its work failed, or its lock was lost. */
     FAILED,
-    /** Its work was cancelled, as at shutdown. */
+    /** Its work was cancelled. */
     CANCELLED,
-    /** Its instance died or lost the store before it could record an outcome. */
+    /** Its instance died, lost the store or closed its locker before it recorded an outcome. */
     ABANDONED
   }
 
@@ -86,7 +87,7 @@ public final class Job {
       Optional<Run> lastRun,
       Optional<Instant> lastSuccess) {}
 
-  private final String runner = UUID.randomUUID().toString();
+  private final String runner = JobStore.newId();
   private final ReactiveLocker locker;
   private final List<String> keys;
   private final LockOptions options;
@@ -136,7 +137,8 @@ public final class Job {
 
   /**
    * Runs the work for a scheduled time, unless any instance has run it for that time or a later
-   * one. Pass the time at which the trigger was due, not the current time.
+   * one. Pass the time at which the trigger was due, not the current time. A later time does not
+   * count if it came from a clock that was far ahead, and this trigger is less than a period late.
    *
    * <p>The trigger is also skipped while the job is running or paused. If something else holds a
    * key, it waits as {@link ReactiveLocker#withLock} does, with the same errors and rules for
@@ -152,7 +154,7 @@ public final class Job {
    */
   public <T> Mono<T> runAt(Instant scheduledTime, Duration period, Mono<T> work) {
     requireNonNull(scheduledTime, "scheduledTime");
-    return run(Kind.OCCURRENCE, Mono.just(scheduledTime), period, work);
+    return run(Kind.OCCURRENCE, scheduledTime, period, work);
   }
 
   /**
@@ -167,12 +169,11 @@ public final class Job {
    *     keep a record
    */
   public <T> Mono<T> runEvery(Duration interval, Mono<T> work) {
-    Mono<Instant> now =
-        Mono.fromSupplier(() -> Instant.ofEpochMilli(Schedulers.parallel().now(MILLISECONDS)));
-    return run(Kind.FIXED_RATE, now, interval, work);
+    return run(Kind.FIXED_RATE, null, interval, work);
   }
 
-  private <T> Mono<T> run(Kind kind, Mono<Instant> time, Duration period, Mono<T> work) {
+  private <T> Mono<T> run(
+      Kind kind, @Nullable Instant scheduledTime, Duration period, Mono<T> work) {
     requireNonNull(work, "work");
     // A yearly period can exceed the longest TTL by a day.
     requireStorable(
@@ -180,23 +181,24 @@ public final class Job {
         period != null && period.compareTo(JobTrigger.LONGEST) > 0 ? JobTrigger.LONGEST : period);
     Optional<Duration> waitForStore =
         Optional.of(options.waitForStore()).filter(set -> !set.isZero());
+    Supplier<JobRun> newRun =
+        () -> {
+          Instant now = Instant.ofEpochMilli(Schedulers.parallel().now(MILLISECONDS));
+          Instant at = requireNonNullElse(scheduledTime, now);
+          JobTrigger trigger = new JobTrigger(kind, at, period, Duration.between(at, now));
+          return new JobRun(
+              store, trigger, runner, options, waitForStore, skip -> {}, record -> {});
+        };
     return Flux.usingWhen(
-            time.map(
-                at ->
-                    new JobRun(
-                        store,
-                        new JobTrigger(kind, at, period, Duration.ZERO),
-                        runner,
-                        options.ttl(),
-                        waitForStore,
-                        skip -> {},
-                        record -> {})),
-            run ->
-                run.around(
-                    LockOperators.<T>locked(locker, keys, options)
-                        .apply(run.underLock(work).singleOrEmpty())),
-            JobRun::close)
+            Mono.fromSupplier(newRun), run -> run.around(locked(run, work)), run -> run.close(null))
         .singleOrEmpty();
+  }
+
+  private <T> Flux<T> locked(JobRun run, Mono<T> work) {
+    return Flux.defer(
+        () ->
+            LockOperators.<T>locked(locker, keys, options.waitAtMost(run.waitAtMost()))
+                .apply(run.underLock(work).singleOrEmpty()));
   }
 
   private void requireStorable(String what, @Nullable Duration time) {
@@ -237,7 +239,7 @@ public final class Job {
    * @return a {@code Mono} that completes when the pause has ended
    */
   public Mono<Void> resume() {
-    return store.resume();
+    return store.pause(Optional.of(Duration.ZERO));
   }
 
   /**
@@ -247,25 +249,18 @@ public final class Job {
    * @return the state, or a {@link io.monolock.LockStoreException}
    */
   public Mono<Status> status() {
-    // Reading the record again shows that the run has not simply ended before its marker was read.
     return store
         .record()
-        .flatMapMany(
-            first ->
-                store
-                    .isAlive(first.run())
-                    .flatMapMany(
-                        alive ->
-                            Mono.zip(store.record(), store.pause().singleOptional())
-                                .map(
-                                    now ->
-                                        status(
-                                            now.getT1(),
-                                            now.getT1().run().equals(first.run())
-                                                ? alive
-                                                : now.getT1().text("took").isEmpty(),
-                                            now.getT2()))))
-        .single();
+        .zipWhen(first -> store.markedRun().filter(first.run()::equals).hasElement())
+        .zipWhen(
+            first -> store.record().zipWith(store.pause().singleOptional()),
+            (first, now) -> {
+              // The run may have ended, and another one begun, since the marker was read.
+              JobRecord record = now.getT1();
+              boolean isSameRun = record.run().equals(first.getT1().run());
+              boolean isAlive = isSameRun ? first.getT2() : record.text("took").isEmpty();
+              return status(record, isAlive && !record.run().isEmpty(), now.getT2());
+            });
   }
 
   private static Status status(

@@ -15,6 +15,7 @@ import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.Job.Outcome;
 import io.monolock.store.InVirtualTime;
 import io.monolock.store.LockInfo;
@@ -28,6 +29,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.SignalType;
+import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
 class JobTest extends InVirtualTime {
@@ -100,6 +103,8 @@ class JobTest extends InVirtualTime {
     assertThat(runs(first, 1)).isTrue();
     assertThat(runs(second, 1)).isFalse();
     assertThat(runs(first, 1_000)).isFalse();
+    assertThat(runs(second, 1_004)).isTrue();
+    assertThat(runs(first, 2)).isTrue();
   }
 
   @Test
@@ -127,6 +132,62 @@ class JobTest extends InVirtualTime {
     advanceTime(ofSeconds(2));
 
     assertThat(waiting.value()).isEqualTo("done");
+  }
+
+  @Test
+  void waitingTriggerDoesNotMakeOthersSkip() {
+    Lock holder = run(otherLocker().acquire("report", HOUR)).value();
+    SignalProbe<String> leaving = trigger(first, 0, Mono.just("done"));
+    SignalProbe<String> staying = trigger(second, 0, Mono.just("done"));
+    advanceTime(ofSeconds(1));
+
+    cancel(leaving);
+    run(holder.release());
+    advanceTime(ofSeconds(2));
+
+    assertThat(staying.value()).isEqualTo("done");
+  }
+
+  @Test
+  void simultaneousTriggerIsSkippedLongBeforeItsWaitEnds() {
+    SignalProbe<String> one = new SignalProbe<>();
+    SignalProbe<String> other = new SignalProbe<>();
+    store.delayReads(Duration.ofMillis(10));
+    first.runAt(NOON, HOUR, taking(HOUR)).subscribe(one);
+    Job.of(builder(store).build(), "report").runAt(NOON, HOUR, taking(HOUR)).subscribe(other);
+
+    advanceTime(ofSeconds(1));
+
+    assertThat(one.isPending()).isTrue();
+    assertThat(other.end).isEqualTo(SignalType.ON_COMPLETE);
+  }
+
+  @Test
+  void slowReadDoesNotLetARunOverwriteALaterRecord() {
+    LockOptions brief = LockOptions.of(Duration.ofMillis(500));
+    trigger(Job.of(locker, List.of("report"), "", brief), 0, taking(ofSeconds(1)));
+    store.delayReads(Duration.ofMillis(1_900));
+    advanceTime(ofSeconds(1));
+    store.failWrites(key -> !key.equals(RECORD));
+    advanceTime(ofSeconds(1));
+    assertThat(runs(second, 1)).isTrue();
+
+    advanceTime(ofMinutes(1));
+
+    assertThat(runs(second, 1)).isFalse();
+  }
+
+  @Test
+  void triggerOnANonBlockingThreadDoesNotBlock() {
+    VirtualTimeScheduler.reset();
+    ReactiveLocker real = ReactiveLocker.create(InMemoryLockStore.create());
+
+    Mono<String> result =
+        Mono.defer(() -> Job.of(real, "report").runEvery(HOUR, Mono.just("done")))
+            .subscribeOn(Schedulers.parallel());
+
+    assertThat(result.block(ofMinutes(1))).isEqualTo("done");
+    real.close().block(ofMinutes(1));
   }
 
   @Test
@@ -333,21 +394,34 @@ class JobTest extends InVirtualTime {
 
   @Test
   void triggersRenewAPauseUntilItIsResumed() {
-    store.limitTtlTo(ofHours(3));
+    store.limitTtlTo(HOUR);
     Job limited = Job.of(locker, "report");
     run(limited.pause());
 
     for (int hour = 0; hour < 6; hour++) {
-      advanceTime(HOUR);
       assertThat(runs(limited, hour)).isFalse();
+      advanceTime(HOUR);
     }
-    assertThat(ttlOf(PAUSE)).isEqualTo(ofHours(3));
+    assertThat(ttlOf(PAUSE)).isEqualTo(ofMinutes(30));
     assertThat(status().paused()).isTrue();
     assertThat(status().pausedFor()).isEmpty();
 
-    run(second.resume());
+    run(limited.resume());
     assertThat(runs(limited, 6)).isTrue();
-    assertThat(ttlOf(RECORD)).isEqualTo(ofHours(3));
+    assertThat(ttlOf(RECORD)).isEqualTo(HOUR);
+  }
+
+  @Test
+  void delayedRenewalDoesNotLengthenATimedPause() {
+    run(first.pause());
+    store.delayReads(ofSeconds(1));
+    trigger(first, 0, Mono.just("done"));
+    advanceTime(Duration.ofMillis(1_500));
+
+    run(second.pause(ofMinutes(5)));
+    advanceTime(ofMinutes(6));
+
+    assertThat(status().paused()).isFalse();
   }
 
   @Test

@@ -17,6 +17,7 @@ final class PartlyFailingStore extends DelegatingLockStore {
 
   private Predicate<String> failingWrites = key -> false;
   private boolean failsReads;
+  private Duration readDelay = Duration.ZERO;
   private Duration longestTtl = Duration.ofDays(365);
 
   PartlyFailingStore(LockStore store) {
@@ -35,6 +36,10 @@ final class PartlyFailingStore extends DelegatingLockStore {
   void recover() {
     failingWrites = key -> false;
     failsReads = false;
+  }
+
+  void delayReads(Duration delay) {
+    readDelay = delay;
   }
 
   void limitTtlTo(Duration ttl) {
@@ -74,6 +79,7 @@ final class PartlyFailingStore extends DelegatingLockStore {
 
   @Override
   public Mono<Holder> inspect(String key) {
-    return Mono.defer(() -> failsReads ? outage() : super.inspect(key));
+    Mono<Holder> reply = Mono.defer(() -> failsReads ? outage() : super.inspect(key));
+    return readDelay.isZero() ? reply : reply.materialize().delayElement(readDelay).dematerialize();
   }
 }

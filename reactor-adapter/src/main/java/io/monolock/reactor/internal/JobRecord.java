@@ -13,8 +13,8 @@ import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
 /**
- * The stored record of a job's latest run, as the fields that redis-layout.md describes. Times are
- * in milliseconds.
+ * The stored record of a job's latest run or of its pause, as the fields that redis-layout.md
+ * describes. Times are in milliseconds.
  *
  * @param age the time since the record was written, by the store's clock
  */
@@ -82,7 +82,9 @@ public record JobRecord(Map<String, String> fields, Duration age) {
   /** Returns the record of the next run, which keeps what outlasts a run. */
   JobRecord next(JobTrigger trigger) {
     Occurrences used =
-        trigger.kind() == JobTrigger.Kind.OCCURRENCE ? occurrences().plus(trigger) : occurrences();
+        trigger.kind() == JobTrigger.Kind.OCCURRENCE
+            ? occurrences().plus(trigger, number("scheduled").equals(number("before")))
+            : occurrences();
     return NONE.with("success", text("success").orElse(""))
         .with("scheduled", trigger.scheduledAt().toEpochMilli())
         .with("before", used.before())

@@ -3,8 +3,8 @@ package io.monolock.reactor.internal;
 
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
-import io.monolock.Lock;
 import io.monolock.LockNotAcquiredException;
+import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.internal.adapter.EnclosingLocks;
 import java.time.Duration;
@@ -12,8 +12,6 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
-import reactor.core.Disposable;
-import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
@@ -24,8 +22,8 @@ import reactor.util.retry.Retry;
  * What one trigger does about a job. Its caller takes the job's lock, once for each attempt:
  *
  * <ol>
- *   <li>{@link #admit} skips a trigger that needs no lock, and marks the others as alive.
- *   <li>{@link #begin} decides under the lock, which alone keeps a run from being repeated.
+ *   <li>{@link #admit} skips a trigger that needs no lock.
+ *   <li>{@link #begin} decides again under the lock, and marks and records the run.
  *   <li>{@link #end} records the outcome, still under the lock.
  *   <li>{@link #close} removes the marker after the last attempt.
  * </ol>
@@ -40,27 +38,28 @@ public final class JobRun {
   }
 
   private static final Duration LONGEST_STORE_WAIT = Duration.ofMinutes(1);
+
+  /** Enough for a simultaneous trigger to record its run, which ends this one's wait. */
+  private static final Duration FIRST_WAIT = Duration.ofMillis(300);
+
   private static final Duration STORE_PAUSE = Duration.ofMillis(250);
 
   private final JobStore store;
   private final JobTrigger trigger;
-  private final Duration ttl;
+  private final Duration waitAtMost;
   private final Consumer<Skip> onSkip;
+  private final RunMarker marker;
   private final RunRecorder recorder;
   private final long storeDeadline;
 
-  /** The marker's refresh; disposed when the run is closed. */
-  private final Disposable.Composite marker = Disposables.composite();
-
-  private volatile @Nullable Lock markerLock;
-
+  private volatile boolean isFirstWait;
   private volatile Attempt attempt = new Attempt();
 
   /**
    * Prepares a run without contacting the store.
    *
    * @param runner the same for all triggers of one scheduler
-   * @param ttl the TTL of the job's lock
+   * @param options those of the job's lock
    * @param waitForStore empty for the default
    * @param onRecord receives each record that is read or written
    */
@@ -68,15 +67,17 @@ public final class JobRun {
       JobStore store,
       JobTrigger trigger,
       String runner,
-      Duration ttl,
+      LockOptions options,
       Optional<Duration> waitForStore,
       Consumer<Skip> onSkip,
       Consumer<JobRecord> onRecord) {
     this.store = store;
     this.trigger = trigger;
-    this.ttl = ttl;
+    this.waitAtMost = options.waitAtMost();
+    this.isFirstWait = waitAtMost.compareTo(FIRST_WAIT) > 0;
+    this.marker = new RunMarker(store, options.ttl());
     this.onSkip = onSkip;
-    this.recorder = new RunRecorder(store, trigger, runner, onRecord);
+    this.recorder = new RunRecorder(store, trigger, runner, marker, onRecord);
     this.storeDeadline =
         now() + waitForStore.orElse(trigger.halfPeriodUpTo(LONGEST_STORE_WAIT)).toNanos();
   }
@@ -89,9 +90,15 @@ public final class JobRun {
   public Mono<Boolean> admit() {
     return Mono.defer(
         () -> {
-          attempt = new Attempt();
-          return recorder.hasBegun() ? Mono.just(true) : passes(obstacle().switchIfEmpty(mark()));
+          Attempt next = new Attempt();
+          attempt = next;
+          return passes(obstacle()).doOnNext(passes -> next.isAdmitted = passes);
         });
+  }
+
+  /** Returns how long the current attempt should wait for the lock. */
+  public Duration waitAtMost() {
+    return isFirstWait && !recorder.hasBegun() ? FIRST_WAIT : waitAtMost;
   }
 
   /** Emits whether the work may start. The subscriber must be in the scope of the job's lock. */
@@ -100,7 +107,10 @@ public final class JobRun {
     return Mono.deferContextual(
         scope -> {
           Attempt current = attempt;
-          return passes(obstacle().retryWhen(whileUnavailable))
+          return passes(
+                  obstacle()
+                      .retryWhen(whileUnavailable)
+                      .switchIfEmpty(onlyIf(marker.isTakenByAnother(), Skip.RUNNING)))
               .filter(passes -> passes)
               .flatMapMany(passes -> current.start(EnclosingLocks.of(scope)))
               .single(false);
@@ -122,19 +132,30 @@ public final class JobRun {
     if (hasStarted()) {
       return end(error).then(Mono.error(error));
     }
-    if (error instanceof LockNotAcquiredException && !recorder.hasBegun()) {
-      // The holder may be a run of this job that could not take the marker, or started meanwhile.
+    boolean mayWaitLonger = attempt.isAdmitted && !waitAtMost().equals(waitAtMost);
+    isFirstWait = isFirstWait && !mayWaitLonger;
+    if (error instanceof LockNotAcquiredException) {
       return passes(obstacle().onErrorComplete())
-          .filter(passes -> !passes)
+          .filter(passes -> !passes || mayWaitLonger)
           .switchIfEmpty(Mono.error(error));
     }
-    return awaitStore(error);
+    // The first wait also shortens the command timeout.
+    return mayWaitLonger && isOutage(error) ? Mono.just(true) : awaitStore(error);
   }
 
-  /** Ends the run. An attempt that outlasts a cancellation keeps the marker until its own end. */
-  public Mono<Void> close() {
+  /**
+   * Ends the run. An attempt that outlasts a cancellation keeps the marker until its own end.
+   *
+   * @param failure what the scheduler receives, which may come from outside the lock, as from a
+   *     commit
+   */
+  public Mono<Void> close(@Nullable Throwable failure) {
     Mono<Void> closed =
-        attempt.close().then(recorder.settled()).then(Mono.defer(this::unmark)).cache();
+        attempt
+            .close(failure)
+            .then(Mono.defer(recorder::close))
+            .then(Mono.defer(marker::release))
+            .cache();
     closed.subscribe(null, releaseIsRepeated -> {});
     return closed.timeout(store.locker().commandTimeout()).onErrorComplete();
   }
@@ -165,59 +186,44 @@ public final class JobRun {
 
   /** A retry belongs to its run, so only a later run stops it. */
   private Mono<Skip> obstacle() {
-    Mono<Skip> covered = recorder.isCovered().filter(is -> is).map(is -> Skip.ALREADY_RUN);
-    Mono<Skip> paused =
+    Mono<Skip> covered = onlyIf(recorder.isCovered(), Skip.ALREADY_RUN);
+    Mono<Skip> paused = store.pause().flatMapMany(rest -> renewPause()).singleOrEmpty();
+    // Taking the marker decides in the end, so this read may fail.
+    Mono<Skip> running =
         store
-            .pause()
-            .flatMapMany(
-                rest ->
-                    rest.isEmpty()
-                        ? store.renewPause().onErrorComplete().thenReturn(Skip.PAUSED)
-                        : Mono.just(Skip.PAUSED))
-            .singleOrEmpty();
+            .markedRun()
+            .filter(run -> !run.equals(marker.id))
+            .map(run -> Skip.RUNNING)
+            .onErrorComplete();
     return Mono.defer(
         () ->
             recorder.hasBegun()
                 ? covered
-                : Flux.mergeSequential(paused, covered)
-                    .collectList()
-                    .mapNotNull(all -> all.isEmpty() ? null : all.get(0)));
+                : Flux.mergeSequential(paused, covered, running).reduce((first, next) -> first));
   }
 
-  /** The marker only saves waits and shows life, so the run goes on if it cannot be written. */
-  private Mono<Skip> mark() {
-    return Mono.defer(
-        () ->
-            markerLock != null
-                ? Mono.empty()
-                : store
-                    .mark(recorder.id(), ttl)
-                    .doOnNext(this::onMarked)
-                    .hasElement()
-                    .filter(isMarked -> !isMarked)
-                    .map(busy -> Skip.RUNNING)
-                    .onErrorComplete(LockStoreException.class));
+  private static Mono<Skip> onlyIf(Mono<Boolean> condition, Skip skip) {
+    return condition.filter(holds -> holds).map(holds -> skip);
   }
 
-  private void onMarked(Lock lock) {
-    markerLock = lock;
-    if (!marker.add(lock.keepAlive().subscribe(null, lost -> {}))) {
-      unmark().subscribe(null, releaseIsRepeated -> {});
+  /** A pause that lasts barely a period is renewed between the triggers too. */
+  private Mono<Skip> renewPause() {
+    if (store.longest().compareTo(trigger.period().multipliedBy(2)) < 0) {
+      Mono.delay(trigger.period().dividedBy(2))
+          .then(store.renewPause())
+          .subscribe(null, none -> {});
     }
+    return store.renewPause().thenReturn(Skip.PAUSED);
   }
 
-  private Mono<Void> unmark() {
-    marker.dispose();
-    Lock lock = markerLock;
-    return lock == null ? Mono.empty() : lock.release().then();
+  private static boolean isOutage(Throwable error) {
+    return error instanceof LockStoreException outage && outage.isTransient();
   }
 
   /** Emits when the store should be asked again, or else passes the error on. */
   private Mono<Boolean> awaitStore(Throwable error) {
     Duration left = Duration.ofNanos(storeDeadline - now());
-    if (!(error instanceof LockStoreException outage && outage.isTransient())
-        || left.isNegative()
-        || left.isZero()) {
+    if (!isOutage(error) || left.compareTo(Duration.ZERO) <= 0) {
       return Mono.error(error);
     }
     return Mono.delay(JobTrigger.shorter(left, STORE_PAUSE))
@@ -228,6 +234,7 @@ public final class JobRun {
   /** Orders the start of the work and its end, which a cancellation can bring first. */
   private final class Attempt {
     private final Sinks.Empty<Void> ended = Sinks.empty();
+    private volatile boolean isAdmitted;
     private boolean hasStarted;
     private boolean hasEnded;
 
@@ -236,8 +243,7 @@ public final class JobRun {
         return Mono.just(false);
       }
       hasStarted = true;
-      // An earlier try to mark the run may have met an outage.
-      return Mono.when(recorder.started(locks), mark()).thenReturn(true);
+      return recorder.started(locks).thenReturn(true);
     }
 
     synchronized boolean hasStarted() {
@@ -253,7 +259,10 @@ public final class JobRun {
       return hasEnded ? Mono.empty() : end("cancelled", "");
     }
 
-    synchronized Mono<Void> close() {
+    synchronized Mono<Void> close(@Nullable Throwable failure) {
+      if (hasEnded && failure != null) {
+        return end(failure);
+      }
       return hasStarted ? ended.asMono() : cancel();
     }
 

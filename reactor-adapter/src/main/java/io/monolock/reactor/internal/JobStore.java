@@ -5,26 +5,31 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.internal.adapter.JobKeys;
+import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeSet;
+import java.util.concurrent.ThreadLocalRandom;
 import reactor.core.publisher.Mono;
 
 /**
  * The state of one job, as three locks beside the job's own: the record of its latest run, a pause,
  * and a marker that a living run refreshes. The first two have the same owner token everywhere, so
- * that each instance can replace their metadata.
+ * that each instance can replace their metadata. They are never deleted or given a short TTL,
+ * because a repeated release could do that to a later value.
  */
 public final class JobStore {
 
   private static final String OWNER = "monolock-job-state-key";
-  private static final String UNTIL_RESUMED = "until resumed";
+  private static final String UNTIL_RESUMED = "resume";
+  private static final String MARK = " run=";
   private static final Duration LONGEST_MARKER_TTL = Duration.ofSeconds(30);
 
   private final ReactiveLocker locker;
+  private final String stem;
   private final String recordKey;
   private final String pauseKey;
   private final String markerKey;
@@ -33,11 +38,11 @@ public final class JobStore {
   /** Fails with an IllegalArgumentException if the keys are invalid. */
   public JobStore(ReactiveLocker locker, Collection<String> keys, String name) {
     Objects.requireNonNull(locker.tryAcquire(keys, options(Duration.ofMillis(10))));
-    String stem = String.join(",", new TreeSet<>(keys)) + "#" + name;
+    this.stem = String.join(",", new TreeSet<>(keys)) + "#" + name;
     this.locker = locker;
-    this.recordKey = stem + "#record" + JobKeys.SUFFIX;
-    this.pauseKey = stem + "#pause" + JobKeys.SUFFIX;
-    this.markerKey = stem + "#running" + JobKeys.SUFFIX;
+    this.recordKey = stem + JobKeys.RECORD;
+    this.pauseKey = stem + JobKeys.PAUSE;
+    this.markerKey = stem + JobKeys.RUNNING;
     this.longest = longestTtl(locker, markerKey);
   }
 
@@ -67,14 +72,11 @@ public final class JobStore {
 
   /** Reads the record, which has no fields if the job has not run. */
   public Mono<JobRecord> record() {
-    return locker
-        .inspect(recordKey)
-        .map(it -> JobRecord.parse(it.metadata().orElse(""), it.remaining().orElse(Duration.ZERO)))
-        .defaultIfEmpty(JobRecord.NONE);
+    return read(recordKey);
   }
 
   Mono<Void> write(JobRecord record, Duration ttl) {
-    return put(recordKey, record.with("ttl", ttl.toMillis()).format(), ttl);
+    return put(recordKey, record, ttl);
   }
 
   /** Marks a run as alive, or completes empty if another one is. The caller refreshes the lock. */
@@ -83,50 +85,63 @@ public final class JobStore {
         markerKey,
         options(JobTrigger.shorter(ttl, LONGEST_MARKER_TTL))
             .maxHold(JobTrigger.LONGEST)
-            .metadata(markOf(run)));
+            .metadata(MARK + run));
   }
 
-  /** Returns whether that run has the marker. */
-  public Mono<Boolean> isAlive(String run) {
-    return locker
-        .inspect(markerKey)
-        .filter(it -> it.metadata().equals(Optional.of(markOf(run))))
-        .hasElement();
+  /** Emits the ID of the run that has the marker, if there is one. */
+  public Mono<String> markedRun() {
+    return locker.inspect(markerKey).map(it -> it.metadata().orElse("").replace(MARK, ""));
   }
 
-  private static String markOf(String run) {
-    return " run=" + run;
-  }
-
-  /** Pauses the job for that time, or else until it is resumed. */
+  /** Pauses the job for that time, or else until it is resumed. A time of zero resumes it. */
   public Mono<Void> pause(Optional<Duration> time) {
-    return put(pauseKey, time.isPresent() ? "timed" : UNTIL_RESUMED, time.orElse(longest));
+    Object length = time.<Object>map(Duration::toMillis).orElse(UNTIL_RESUMED);
+    return put(pauseKey, JobRecord.NONE.with("pause", length), longest);
   }
 
   /** Emits the rest of a timed pause, no time for another pause, and nothing without one. */
   public Mono<Optional<Duration>> pause() {
-    return locker
-        .inspect(pauseKey)
-        .map(it -> it.remaining().filter(any -> !it.metadata().equals(Optional.of(UNTIL_RESUMED))));
+    return read(pauseKey)
+        .map(
+            it ->
+                it.text("pause").equals(Optional.of(UNTIL_RESUMED))
+                    ? Optional.<Duration>empty()
+                    : Optional.of(Duration.ofMillis(it.number("pause").orElse(0L)).minus(it.age())))
+        .filter(rest -> rest.isEmpty() || rest.get().compareTo(Duration.ZERO) > 0);
   }
 
-  /** Attaches instead of acquiring, which would bring back a pause that has just ended. */
+  /** Renews a pause until further notice. A write could bring it back just after its end. */
   Mono<Void> renewPause() {
-    return release(options(longest).holdAtLeast(longest));
+    return pause()
+        .filter(Optional::isEmpty)
+        .flatMapMany(
+            any -> locker.attach(List.of(pauseKey), OWNER, options(longest).holdAtLeast(longest)))
+        .flatMap(Lock::release)
+        .then()
+        .onErrorComplete();
   }
 
-  /** Ends a pause. */
-  public Mono<Void> resume() {
-    return release(options(JobTrigger.shorter(longest, LONGEST_MARKER_TTL)));
+  private Mono<JobRecord> read(String key) {
+    return locker
+        .inspect(key)
+        .map(it -> JobRecord.parse(it.metadata().orElse(""), it.remaining().orElse(Duration.ZERO)))
+        .defaultIfEmpty(JobRecord.NONE);
   }
 
-  private Mono<Void> release(LockOptions ofPause) {
-    return locker.attach(List.of(pauseKey), OWNER, ofPause).flatMapMany(Lock::release).then();
-  }
-
-  private Mono<Void> put(String key, String text, Duration ttl) {
+  private Mono<Void> put(String key, JobRecord value, Duration ttl) {
+    String text = value.with("ttl", ttl.toMillis()).format();
     LockOptions kept = options(ttl).holdAtLeast(ttl).token(OWNER).metadata(text);
     return locker.acquire(key, kept.waitAtMost(Duration.ZERO)).flatMapMany(Lock::release).then();
+  }
+
+  /** Returns a random ID. A UUID would read from a source that can block. */
+  public static String newId() {
+    return Long.toHexString(ThreadLocalRandom.current().nextLong());
+  }
+
+  @Override
+  public String toString() {
+    return LockKeys.shown(List.of(stem));
   }
 
   private static LockOptions options(Duration ttl) {

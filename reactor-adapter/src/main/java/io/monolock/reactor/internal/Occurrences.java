@@ -17,12 +17,13 @@ record Occurrences(long before, long from, long to) {
     return time <= to && !(isInGap && trigger.delay().compareTo(trigger.period()) < 0);
   }
 
-  Occurrences plus(JobTrigger trigger) {
+  /** Takes whether the last run was in the gap, which a further jump then leaves open. */
+  Occurrences plus(JobTrigger trigger, boolean isGapInUse) {
     long time = trigger.scheduledAt().toEpochMilli();
     if (time < to) {
       return new Occurrences(time, from, to);
     }
-    return time - jump(trigger) > to
+    return time - jump(trigger) > to && !isGapInUse
         ? new Occurrences(to, time, time)
         : new Occurrences(before, from, time);
   }

@@ -7,7 +7,6 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import io.monolock.LockerClosedException;
 import io.monolock.internal.adapter.EnclosingLocks;
 import java.time.Duration;
-import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -31,7 +30,8 @@ final class RunRecorder {
   private static final Duration REPEAT_PAUSE = Duration.ofMillis(250);
   private static final int LONGEST_INSTANCE = 256;
 
-  private final String id = UUID.randomUUID().toString();
+  private final String id;
+  private final RunMarker marker;
   private final JobStore store;
   private final JobTrigger trigger;
   private final String runner;
@@ -42,21 +42,28 @@ final class RunRecorder {
   private JobRecord previous = JobRecord.NONE;
   private @Nullable JobRecord own;
   private long startedAt;
+  private @Nullable EnclosingLocks scope;
   private Disposable keptLock = Disposables.disposed();
   private Mono<Void> writes = Mono.empty();
 
-  RunRecorder(JobStore store, JobTrigger trigger, String runner, Consumer<JobRecord> onRecord) {
+  RunRecorder(
+      JobStore store,
+      JobTrigger trigger,
+      String runner,
+      RunMarker marker,
+      Consumer<JobRecord> onRecord) {
+    this.id = marker.id;
+    this.marker = marker;
     this.store = store;
     this.trigger = trigger;
     this.runner = runner;
     this.onRecord = onRecord;
+    // A quorum tells the latest value by its TTL.
     this.retention =
-        JobTrigger.shorter(
-            trigger.period().multipliedBy(2).plus(SHORTEST_RETENTION), store.longest());
-  }
-
-  String id() {
-    return id;
+        store.longest().equals(JobTrigger.LONGEST)
+            ? JobTrigger.shorter(
+                trigger.period().multipliedBy(2).plus(SHORTEST_RETENTION), store.longest())
+            : store.longest();
   }
 
   synchronized boolean hasBegun() {
@@ -98,6 +105,7 @@ final class RunRecorder {
                   "instance", instance.substring(0, Math.min(instance.length(), LONGEST_INSTANCE)))
               .with("started", Schedulers.parallel().now(MILLISECONDS));
     }
+    scope = locks;
     keptLock.dispose();
     keptLock = locks == null ? Disposables.disposed() : locks.keep(() -> {});
     return save(
@@ -126,32 +134,37 @@ final class RunRecorder {
         keptLock);
   }
 
-  /** Completes when no record is being written. */
-  Mono<Void> settled() {
-    return Mono.defer(this::writes);
+  /** Reports the final record, and completes when it is no longer being written. */
+  synchronized Mono<Void> close() {
+    if (own != null) {
+      onRecord.accept(own);
+    }
+    return writes;
   }
 
-  private synchronized Mono<Void> writes() {
-    return writes;
+  /** Without the job's lock or the marker, a write could replace the record of a later run. */
+  private synchronized boolean mayWrite() {
+    return marker.isHeld() || (scope != null && scope.isHeld());
   }
 
   private Mono<Void> save(JobRecord record, Duration repeatFor, Disposable lock) {
     own = record;
-    onRecord.accept(record);
     long deadline = Schedulers.parallel().now(NANOSECONDS) + repeatFor.toNanos();
     Sinks.Empty<Void> tried = Sinks.empty();
     Mono<Void> write =
-        store
-            .record()
+        Mono.defer(() -> mayWrite() ? Mono.empty() : marker.isTakenByAnother())
+            .then(store.record())
             .filter(stored -> !isLater(stored))
-            .flatMapMany(stored -> store.write(record, retention))
+            .flatMapMany(
+                stored ->
+                    mayWrite()
+                        ? store.write(record, retention)
+                        : Mono.error(new IllegalStateException("The run has lost its lock")))
             .then()
             .doOnError(
                 error -> {
                   if (tried.tryEmitEmpty().isSuccess()) {
-                    LOG.warn(
-                        "Could not record a run of a job. Its lock is kept while this is repeated.",
-                        error);
+                    LOG.warn("Could not record a run of the job {}; trying again", store, error);
                   }
                 })
             .retryWhen(

@@ -43,12 +43,7 @@ class JobsEndpoint {
 
   @ReadOperation
   WebEndpointResponse<Object> jobs() {
-    return respond(
-        () ->
-            Flux.fromIterable(jobs.all())
-                .flatMapSequential(JobsEndpoint::describe)
-                .collectList()
-                .map(all -> LocksWebExtension.ok(new Jobs(all))));
+    return respond(() -> describe(jobs.all()));
   }
 
   @WriteOperation
@@ -66,11 +61,13 @@ class JobsEndpoint {
       return failure(
           FORBIDDEN, "Pausing is disabled. Set monolock.endpoint.job-pause-enabled=true.");
     }
-    for (ScheduledJob job : jobs.all()) {
-      if (job.name().equals(name)) {
-        return respond(
-            () -> change.apply(job.stored()).then(describe(job)).map(LocksWebExtension::ok));
-      }
+    List<ScheduledJob> named = jobs.all().stream().filter(job -> job.name().equals(name)).toList();
+    if (!named.isEmpty()) {
+      return respond(
+          () ->
+              Flux.fromIterable(named)
+                  .concatMap(job -> change.apply(job.stored()))
+                  .then(describe(named)));
     }
     List<String> names = jobs.all().stream().map(ScheduledJob::name).toList();
     return failure(
@@ -84,6 +81,19 @@ class JobsEndpoint {
     }
     throw new IllegalArgumentException(
         "duration must be a number with a unit, like 30m or 2h, was " + duration);
+  }
+
+  /** A job whose keys cannot be evaluated must not hide the others. */
+  private static Mono<WebEndpointResponse<Object>> describe(List<ScheduledJob> jobs) {
+    return Flux.fromIterable(jobs)
+        .flatMapSequential(
+            job ->
+                Mono.<Object>defer(() -> describe(job))
+                    .onErrorResume(
+                        IllegalArgumentException.class,
+                        e -> Mono.just(new Invalid(job.name(), e.getMessage()))))
+        .collectList()
+        .map(all -> LocksWebExtension.ok(new Jobs(all)));
   }
 
   private static Mono<State> describe(ScheduledJob job) {
@@ -102,7 +112,9 @@ class JobsEndpoint {
                     status.lastSuccess().map(Instant::toString).orElse(null)));
   }
 
-  record Jobs(List<State> jobs) implements OperationResponseBody {}
+  record Jobs(List<Object> jobs) implements OperationResponseBody {}
+
+  record Invalid(String name, @Nullable String error) {}
 
   record State(
       String name,
@@ -112,8 +124,7 @@ class JobsEndpoint {
       boolean paused,
       @Nullable Long pausedForMillis,
       @Nullable Run lastRun,
-      @Nullable String lastSuccess)
-      implements OperationResponseBody {}
+      @Nullable String lastSuccess) {}
 
   record Run(
       String scheduledAt,

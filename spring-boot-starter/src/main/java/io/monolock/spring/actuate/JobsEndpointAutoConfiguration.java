@@ -22,7 +22,12 @@ import org.springframework.context.annotation.Bean;
 final class JobsEndpointAutoConfiguration {
 
   @Bean
-  @RegisterReflectionForBinding({JobsEndpoint.Jobs.class, LocksWebExtension.Failure.class})
+  @RegisterReflectionForBinding({
+    JobsEndpoint.Jobs.class,
+    JobsEndpoint.State.class,
+    JobsEndpoint.Invalid.class,
+    LocksWebExtension.Failure.class
+  })
   JobsEndpoint monolockJobsEndpoint(ScheduledJobs jobs, EndpointProperties properties) {
     return new JobsEndpoint(jobs, properties);
   }

@@ -37,7 +37,7 @@ final class FutureCall {
     Mono<Lock> acquisition =
         transactions == null
             ? call.locker().acquire(call.keys(), LockOptions.forScope(call.options()))
-            : transactions.acquire(call.request());
+            : transactions.acquire(call.request(null));
     // flatMapMany subscribes to the scope even if the lock arrives after a cancellation.
     return Mono.fromDirect(acquisition.flatMapMany(new FutureCall(call, transactions)::scope));
   }

@@ -4,6 +4,7 @@ package io.monolock.spring.aop;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.reactor.internal.JobRun;
 import io.monolock.spring.transaction.LockRequest;
 import java.util.Collection;
 import java.util.Optional;
@@ -79,8 +80,13 @@ final class LockedCall {
     return invocation.getArguments();
   }
 
-  LockRequest request() {
-    return new LockRequest(locker, keys, options, method.declaration());
+  LockRequest request(@Nullable JobRun run) {
+    return new LockRequest(locker, keys, options(run), method.declaration());
+  }
+
+  /** Returns the options of a job's current attempt, or the plain ones for any other call. */
+  LockOptions options(@Nullable JobRun run) {
+    return run == null ? options : options.waitAtMost(run.waitAtMost());
   }
 
   Collection<String> keys() {

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
@@ -135,11 +136,9 @@ final class LockedInterceptor implements MethodInterceptor {
     return Mono.deferContextual(
         context -> {
           JobRun run = runOf(call, JobCall.of(context, call.method().method()));
-          Mono<Object> protectedWork =
-              call.cancellation().protect(run == null ? work : run.underLock(work).singleOrEmpty());
-          return run == null
-              ? Mono.from(lock(call, context, protectedWork))
-              : run.around(Flux.defer(() -> lock(call, context, protectedWork))).singleOrEmpty();
+          Mono<Object> body = run == null ? work : run.underLock(work).singleOrEmpty();
+          Publisher<Object> locked = lock(call, run, context, call.cancellation().protect(body));
+          return run == null ? Mono.from(locked) : Flux.from(locked).singleOrEmpty();
         });
   }
 
@@ -155,11 +154,8 @@ final class LockedInterceptor implements MethodInterceptor {
         Flux.deferContextual(
             context -> {
               JobRun run = runOf(call, JobCall.of(context, call.method().method()));
-              Flux<Object> protectedWork =
-                  call.cancellation().protect(run == null ? work : run.underLock(work));
-              return run == null
-                  ? lock(call, context, protectedWork)
-                  : run.around(Flux.defer(() -> lock(call, context, protectedWork)));
+              Flux<Object> body = run == null ? work : run.underLock(work);
+              return lock(call, run, context, call.cancellation().protect(body));
             });
     return call.cancellation()
         .around(locked.onErrorResume(error -> recover(call, error, LockedCall::proceed)));
@@ -182,10 +178,14 @@ final class LockedInterceptor implements MethodInterceptor {
         skip -> reportSkip(method, skip.name(), skip == JobRun.Skip.PAUSED));
   }
 
-  private Publisher<Object> lock(LockedCall call, ContextView context, Publisher<Object> work) {
-    return transactions == null
-        ? LockOperators.locked(call.locker(), call.keys(), call.options()).apply(work)
-        : transactions.run(call.request(), context, work);
+  private Publisher<Object> lock(
+      LockedCall call, @Nullable JobRun run, ContextView context, Publisher<Object> work) {
+    Supplier<Publisher<Object>> locked =
+        () ->
+            transactions == null
+                ? LockOperators.locked(call.locker(), call.keys(), call.options(run)).apply(work)
+                : transactions.run(call.request(run), context, work);
+    return run == null ? locked.get() : run.around(Flux.defer(locked));
   }
 
   private Mono<Object> future(LockedCall call) {
@@ -197,12 +197,12 @@ final class LockedInterceptor implements MethodInterceptor {
     BlockingLocker locker =
         BlockingLocker.of(call.locker()).interruptOnLoss(method.interruptOnLoss());
     BlockingLocker.Body<Optional<Object>, Throwable> body = lock -> call.proceedBlocking();
+    JobRun run = runOf(call, JobCall.ofThread(method.method()));
     JobSteps.Locking locking =
         work ->
             transactions == null
-                ? locker.withLock(call.keys(), call.options(), work)
-                : transactions.run(call.request(), locker, work);
-    JobRun run = runOf(call, JobCall.ofThread(method.method()));
+                ? locker.withLock(call.keys(), call.options(run), work)
+                : transactions.run(call.request(run), locker, work);
     try {
       Optional<Object> result =
           run == null ? locking.run(body) : JobSteps.attempt(run, locking, body);

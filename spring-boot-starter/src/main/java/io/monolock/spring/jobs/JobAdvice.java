@@ -59,6 +59,7 @@ record JobAdvice(ScheduledJob job) implements MethodInterceptor {
       return result instanceof Flux<?> flux ? perSubscription(flux) : result;
     }
     JobCall call = (JobCall) ((ProxyMethodInvocation) invocation).getUserAttribute(ATTRIBUTE);
+    Throwable failure = null;
     try {
       Object result = JobCall.proceed(call, invocation);
       Class<?> type = job.method.getReturnType();
@@ -66,9 +67,12 @@ record JobAdvice(ScheduledJob job) implements MethodInterceptor {
       return call != null && result == null && type.isPrimitive() && type != void.class
           ? Array.get(Array.newInstance(type, 1), 0)
           : result;
+    } catch (Throwable error) {
+      failure = error;
+      throw error;
     } finally {
       if (call != null) {
-        JobSteps.finish(call.close());
+        JobSteps.finish(call.close(failure));
       }
     }
   }
@@ -85,7 +89,9 @@ record JobAdvice(ScheduledJob job) implements MethodInterceptor {
               : Flux.usingWhen(
                   Mono.just(call),
                   any -> result.contextWrite(context -> context.put(JobCall.class, call)),
-                  JobCall::close);
+                  any -> call.close(null),
+                  JobCall::close,
+                  any -> call.close(null));
         });
   }
 

@@ -47,7 +47,9 @@ public final class JobCall {
 
   /** Takes the thread's trigger if it is for this job. Any further call is one by hand. */
   static @Nullable JobCall take(ScheduledJob job) {
-    if (OF_THREAD.get() instanceof Fired fired && job.taskNames.contains(fired.task)) {
+    if (OF_THREAD.get() instanceof Fired fired
+        && job.taskNames.contains(fired.task)
+        && !job.schedules().isEmpty()) {
       OF_THREAD.remove();
       return new JobCall(job, fired);
     }
@@ -96,7 +98,7 @@ public final class JobCall {
               new JobStore(locker, keys, job.name()),
               new JobTrigger(at.kind(), at.scheduledAt(), at.period(), delay),
               job.runner,
-              options.ttl(),
+              options,
               waitForStore,
               onSkip,
               job::onRecord);
@@ -104,7 +106,7 @@ public final class JobCall {
     return run;
   }
 
-  synchronized Mono<Void> close() {
-    return run == null ? Mono.empty() : run.close();
+  synchronized Mono<Void> close(@Nullable Throwable failure) {
+    return run == null ? Mono.empty() : run.close(failure);
   }
 }

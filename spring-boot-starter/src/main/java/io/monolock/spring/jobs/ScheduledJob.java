@@ -14,15 +14,16 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArraySet;
 import org.jspecify.annotations.Nullable;
+import org.springframework.aop.scope.ScopedProxyUtils;
 import reactor.core.publisher.Mono;
 
 /** A bean's method with both {@code @Scheduled} and {@code @Locked}. */
 public final class ScheduledJob {
 
-  final String runner = UUID.randomUUID().toString();
+  final String runner = JobStore.newId();
+  final Object bean;
   final JobLock lock;
   final Method method;
 
@@ -34,8 +35,14 @@ public final class ScheduledJob {
   private final Instant createdAt = Instant.now();
   private volatile @Nullable Instant lastSuccess;
 
-  ScheduledJob(String bean, Method method, Set<String> taskNames, JobLock lock) {
-    this.name = bean + "." + method.getName();
+  ScheduledJob(String beanName, Object bean, Method method, Set<String> taskNames, JobLock lock) {
+    this.bean = bean;
+    this.name =
+        (ScopedProxyUtils.isScopedTarget(beanName)
+                ? ScopedProxyUtils.getOriginalBeanName(beanName)
+                : beanName)
+            + "."
+            + method.getName();
     this.method = method;
     this.taskNames = taskNames;
     this.lock = lock;
@@ -68,7 +75,7 @@ public final class ScheduledJob {
   }
 
   /** Returns the latest known success. Before the first known run, that is this bean's creation. */
-  public Instant lastSuccess() {
+  Instant lastSuccess() {
     return Objects.requireNonNullElse(lastSuccess, createdAt);
   }
 

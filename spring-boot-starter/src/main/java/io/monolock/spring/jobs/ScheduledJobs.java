@@ -7,6 +7,7 @@ import io.monolock.reactor.internal.JobStore;
 import io.monolock.reactor.internal.JobTrigger;
 import java.lang.reflect.Method;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -24,7 +25,10 @@ import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.scheduling.TaskScheduler;
@@ -32,31 +36,44 @@ import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.annotation.Schedules;
 import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import org.springframework.scheduling.config.ScheduledTaskRegistrar;
+import org.springframework.scheduling.support.ScheduledMethodRunnable;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils.MethodFilter;
 
 /**
  * The jobs of one application context. Being unordered, this post-processor sees a bean after all
- * advice has been added and before Spring schedules it, and the scheduler after other configurers.
+ * advice has been added and before Spring schedules it.
  */
 public final class ScheduledJobs
-    implements BeanPostProcessor, SchedulingConfigurer, AopInfrastructureBean {
+    implements BeanPostProcessor, SmartInitializingSingleton, AopInfrastructureBean {
 
   private static final Logger LOG = LoggerFactory.getLogger(ScheduledJobs.class);
 
-  private final Map<String, ScheduledJob> byName = new ConcurrentHashMap<>();
+  private final ConfigurableListableBeanFactory beans;
+  private final List<ScheduledJob> jobs = new CopyOnWriteArrayList<>();
   private final Map<Class<?>, Set<Method>> scheduledMethods = new ConcurrentHashMap<>();
   private final List<Consumer<ScheduledJob>> listeners = new CopyOnWriteArrayList<>();
 
   /** Created by Spring. */
-  public ScheduledJobs() {}
+  public ScheduledJobs(ConfigurableListableBeanFactory beans) {
+    this.beans = beans;
+  }
 
   /** Returns the jobs that run once per trigger, by name. */
   public List<ScheduledJob> all() {
-    return byName.values().stream()
+    return jobs.stream()
         .filter(job -> !job.schedules().isEmpty())
         .sorted(Comparator.comparing(ScheduledJob::name))
         .toList();
+  }
+
+  /** Returns the last success of the jobs with that name, or of the one that has waited longest. */
+  public Instant lastSuccessOf(String name) {
+    return jobs.stream()
+        .filter(job -> job.name().equals(name))
+        .map(ScheduledJob::lastSuccess)
+        .min(Comparator.naturalOrder())
+        .orElse(Instant.EPOCH);
   }
 
   /** Passes each such job to the listener at least once, now or when it is scheduled. */
@@ -97,10 +114,15 @@ public final class ScheduledJobs
             type, any -> MethodIntrospector.selectMethods(type, scheduled))) {
       source
           .lockOf(method, type, target)
-          .map(lock -> new ScheduledJob(name, method, taskNames(bean, method), lock))
+          .map(lock -> new ScheduledJob(name, bean, method, taskNames(bean, method), lock))
           .ifPresent(
               job -> {
-                byName.put(job.name(), job);
+                // A scoped bean replaces its predecessor, whereas prototypes add up.
+                if (!beans.containsBeanDefinition(name)
+                    || !beans.getBeanDefinition(name).isPrototype()) {
+                  jobs.removeIf(earlier -> earlier.name().equals(job.name()));
+                }
+                jobs.add(job);
                 JobAdvice.addTo(proxies, job);
               });
     }
@@ -115,8 +137,13 @@ public final class ScheduledJobs
         .collect(toUnmodifiableSet());
   }
 
+  /** Registered this late, the configurer comes after all others, which may set a scheduler. */
   @Override
-  public void configureTasks(ScheduledTaskRegistrar tasks) {
+  public void afterSingletonsInstantiated() {
+    beans.registerSingleton("monolockJobScheduling", (SchedulingConfigurer) this::configureTasks);
+  }
+
+  private void configureTasks(ScheduledTaskRegistrar tasks) {
     TaskScheduler scheduler = tasks.getScheduler();
     if (scheduler != null) {
       tasks.setTaskScheduler(new JobScheduler(scheduler, this));
@@ -130,10 +157,8 @@ public final class ScheduledJobs
    */
   boolean accept(Runnable task, String schedule, Supplier<Duration> period) {
     boolean isAccepted = false;
-    for (ScheduledJob job : byName.values()) {
-      if (job.taskNames.contains(task.toString())
-          && job.lock.runsOncePerTrigger()
-          && canRecord(job, period)) {
+    for (ScheduledJob job : jobs) {
+      if (calls(task, job) && job.lock.runsOncePerTrigger() && canRecord(job, period)) {
         isAccepted = true;
         if (job.addSchedule(schedule)) {
           job.lock.announceSkips();
@@ -142,6 +167,20 @@ public final class ScheduledJobs
       }
     }
     return isAccepted;
+  }
+
+  /**
+   * Beans with the same interface have the same task name, so the target decides if it is known.
+   */
+  @SuppressWarnings("ReferenceEquality") // beans are compared by identity
+  private static boolean calls(Runnable task, ScheduledJob job) {
+    if (!job.taskNames.contains(task.toString())) {
+      return false;
+    }
+    var wrapper = new DirectFieldAccessor(task);
+    return !(wrapper.isReadableProperty("runnable")
+            && wrapper.getPropertyValue("runnable") instanceof ScheduledMethodRunnable plain)
+        || plain.getTarget() == job.bean;
   }
 
   private static boolean canRecord(ScheduledJob job, Supplier<Duration> period) {

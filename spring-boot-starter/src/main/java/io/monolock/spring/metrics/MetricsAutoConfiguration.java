@@ -62,13 +62,15 @@ public final class MetricsAutoConfiguration {
   @Bean
   SmartInitializingSingleton monolockJobMeters(
       MeterRegistry meters, ObjectProvider<ScheduledJobs> jobs) {
-    return () -> jobs.ifAvailable(all -> all.forEach(job -> addGauge(job, meters)));
+    return () -> jobs.ifAvailable(all -> all.forEach(job -> addGauge(all, job, meters)));
   }
 
-  private static void addGauge(ScheduledJob job, MeterRegistry meters) {
+  private static void addGauge(ScheduledJobs jobs, ScheduledJob job, MeterRegistry meters) {
     job.readLastSuccess();
     TimeGauge.builder(
-            "monolock.job.last.success", () -> job.lastSuccess().toEpochMilli(), MILLISECONDS)
+            "monolock.job.last.success",
+            () -> jobs.lastSuccessOf(job.name()).toEpochMilli(),
+            MILLISECONDS)
         .description("When the job last succeeded on any instance, since the epoch")
         .tag("name", job.name())
         .register(meters);

@@ -30,6 +30,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.aspectj.lang.annotation.AfterReturning;
+import org.aspectj.lang.annotation.Aspect;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -39,9 +41,11 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.core.annotation.Order;
 import org.springframework.resilience.annotation.Retryable;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.scheduling.annotation.SchedulingConfigurer;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -487,6 +491,88 @@ class ScheduledJobsTest {
     all.get(2).scheduler().fire("plain");
 
     assertThat(events.all).containsExactly("paused", "paused", "paused", "paused", "run");
+  }
+
+  static class First implements Runnable {
+    @Autowired Events events;
+
+    @Override
+    @Scheduled(cron = HOURLY)
+    @Locked(key = "k")
+    public void run() {
+      events.ran("first");
+    }
+  }
+
+  static class Second extends First {
+    @Override
+    @Scheduled(cron = "0 30 * * * *")
+    @Locked(key = "k", waitAtMost = "1m")
+    public void run() {
+      events.ran("second");
+    }
+  }
+
+  @Test
+  void beansBehindTheSameInterfaceKeepTheirOwnRules() {
+    for (int started = 0; started < 2; started++) {
+      Instance instance =
+          fleet.start(
+              First.class,
+              "2030-01-01T11:59:00Z",
+              context -> context.registerBean("second", Second.class),
+              "spring.aop.proxy-target-class=false");
+      instance.scheduler().fire("run");
+      instance.scheduler().fire("run");
+
+      assertThat(instance.context().getBean(ScheduledJobs.class).all())
+          .map(ScheduledJob::schedules)
+          .containsExactly(List.of("cron " + HOURLY));
+    }
+
+    assertThat(events.all).containsExactly("first", "second", "skipped", "second");
+  }
+
+  @Test
+  void schedulerFromALateConfigurerIsUsed() {
+    for (int started = 0; started < 2; started++) {
+      ManualScheduler own = new ManualScheduler("2030-01-01T11:59:00Z");
+      SchedulingConfigurer late = tasks -> tasks.setScheduler(own);
+      fleet.start(
+          First.class,
+          "2030-01-01T11:59:00Z",
+          context -> context.getBeanFactory().registerSingleton("late", late));
+
+      own.fire("run");
+    }
+
+    assertThat(events.all).containsExactly("first", "skipped");
+  }
+
+  @Aspect
+  @Order(0)
+  static class FailingCommit {
+    @AfterReturning("execution(* *..First.run())")
+    void commit() {
+      throw new IllegalStateException();
+    }
+  }
+
+  @Test
+  void failureOutsideTheLockIsNoSuccess() {
+    Instance instance =
+        fleet.start(
+            First.class,
+            "2030-01-01T11:59:00Z",
+            context -> context.registerBean(FailingCommit.class));
+
+    assertThatThrownBy(() -> instance.scheduler().fire("run"))
+        .isInstanceOf(IllegalStateException.class);
+
+    assertThat(instance.status("run").lastRun().orElseThrow().outcome()).isEqualTo(Outcome.FAILED);
+    assertThat(instance.status("run").lastSuccess()).isEmpty();
+    assertThat(instance.context().getBean(ScheduledJobs.class).lastSuccessOf("jobs.run"))
+        .isEqualTo(Instant.EPOCH);
   }
 
   private Instance startWith(LockStore store) {

@@ -26,7 +26,7 @@ record ApiDump(String text) {
   private static final Pattern INTERNAL =
       Pattern.compile(
           ".*/io/monolock/((engine|redis|spring/aop)/\\w+|(reactor/)?internal"
-              + "|spring/(cache|checks|properties|shutdown|transaction))/.*");
+              + "|spring/(cache|checks|jobs|properties|shutdown|transaction))/.*");
 
   private record Declaration(String type, List<String> modifiers, List<String> supertypes) {
 
