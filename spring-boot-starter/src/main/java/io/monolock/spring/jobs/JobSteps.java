@@ -70,9 +70,9 @@ public final class JobSteps {
 
   /** An interrupt, as at shutdown, ends the wait. */
   private static boolean await(Mono<Boolean> step) throws Throwable {
-    CompletableFuture<Boolean> result = step.toFuture();
+    CompletableFuture<@Nullable Boolean> result = step.toFuture();
     try {
-      return result.get();
+      return Objects.requireNonNull(result.get());
     } catch (ExecutionException e) {
       throw Objects.requireNonNull(e.getCause());
     } catch (InterruptedException e) {

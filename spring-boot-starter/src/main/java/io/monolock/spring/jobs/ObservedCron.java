@@ -22,7 +22,7 @@ final class ObservedCron extends CronTrigger {
   private final CronTrigger cron;
 
   // Guarded by this.
-  private Clock clock = Clock.systemDefaultZone();
+  private Clock clock = Clock.systemUTC();
   private @Nullable Instant previous;
   private @Nullable Instant next;
   private long pending;
