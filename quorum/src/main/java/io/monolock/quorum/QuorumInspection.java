@@ -43,7 +43,7 @@ final class QuorumInspection {
         .ask(JobKeys.isOverwritten(key) ? this::latestValue : this::majorityHolder);
   }
 
-  /** Any majority has a member with the last write, which is the one that expires last. */
+  /** Any majority has a member with the last write, whose version makes it the greatest text. */
   private @Nullable Mono<Holder> latestValue(Broadcast<Optional<Holder>> broadcast) {
     if (broadcast.answers().size() < quorum.majority()) {
       return broadcast.pending() > 0 ? null : Mono.error(broadcast.failure(TIMEOUT));
@@ -51,7 +51,9 @@ final class QuorumInspection {
     return Mono.justOrEmpty(
         broadcast.answers().values().stream()
             .flatMap(Optional::stream)
-            .max(Comparator.comparing(Holder::remaining, MemberGrant.NEVER_LAST)));
+            .max(
+                Comparator.comparing((Holder value) -> value.metadata().orElse(""))
+                    .thenComparing(Holder::remaining, MemberGrant.NEVER_LAST.reversed())));
   }
 
   private @Nullable Mono<Holder> majorityHolder(Broadcast<Optional<Holder>> broadcast) {

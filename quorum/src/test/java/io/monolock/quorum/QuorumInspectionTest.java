@@ -71,16 +71,15 @@ class QuorumInspectionTest {
         .containsExactly(new Holder("job:1", Optional.of(current), Optional.of(TTL)));
   }
 
-  @ParameterizedTest
-  @CsvSource({"a, b", "b, a"})
-  void recordOfAJobIsReadFromTheMemberWithTheLastWrite(String stale, String current) {
+  @Test
+  void recordOfAJobIsReadFromTheMemberWithTheLatestVersion() {
     String key = "report##record#monolock-job";
-    hold(key, stale, 1, 2, 3);
+    hold(key, "version=2", 2, 3);
     quorum.time.advanceTimeBy(Duration.ofSeconds(1));
-    hold(key, current, 2, 3);
+    hold(key, "version=1", 1);
     quorum.member(2).is(TestMember.down());
 
-    assertThat(quorum.run(store.inspect(key)).value().metadata()).contains(current);
+    assertThat(quorum.run(store.inspect(key)).value().metadata()).contains("version=2");
   }
 
   @Test

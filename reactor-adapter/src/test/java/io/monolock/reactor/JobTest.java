@@ -108,6 +108,24 @@ class JobTest extends InVirtualTime {
   }
 
   @Test
+  void firstRunFromSuchAClockDoesNotStopTheJobEither() {
+    assertThat(runs(second, 1_000)).isTrue();
+
+    assertThat(runs(first, 0)).isTrue();
+  }
+
+  @Test
+  void eachWriteSortsAfterTheOneBefore() {
+    List<String> values = new ArrayList<>();
+    for (int write = 0; write < 12; write++) {
+      run(write % 2 == 0 ? first.pause() : second.resume());
+      values.add(run(memory.inspect(PAUSE)).value().metadata().orElseThrow());
+    }
+
+    assertThat(values).isSorted().doesNotHaveDuplicates();
+  }
+
+  @Test
   void triggerDuringARunIsSkippedAtOnce() {
     SignalProbe<String> running = trigger(first, 0, taking(ofMinutes(90)));
     advanceTime(HOUR);
@@ -228,7 +246,7 @@ class JobTest extends InVirtualTime {
   @Test
   void recordOfTheFirstFormatIsRead() {
     String stored =
-        "before=-9223372036854775808 error=java.io.IOException from=1893499200000 instance=shop%40a"
+        "version=0000001893499200025 before=-9223372036854775808 error=java.io.IOException from=1893499200000 instance=shop%40a"
             + " outcome=failed run=1 runner=2 scheduled=1893499200000 started=1893499200005"
             + " success=7 to=1893499200000 took=20 ttl=3600000 unknown=1";
     run(otherLocker()

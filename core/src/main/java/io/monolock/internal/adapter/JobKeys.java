@@ -22,7 +22,7 @@ public final class JobKeys {
     return key.endsWith(SUFFIX);
   }
 
-  /** Returns whether a key is only ever overwritten, and always with the same TTL on a quorum. */
+  /** Returns whether a key is only ever overwritten, by a value that sorts after the last one. */
   public static boolean isOverwritten(String key) {
     return key.endsWith(RECORD) || key.endsWith(PAUSE);
   }

@@ -7,6 +7,7 @@ import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.ToLongFunction;
@@ -37,11 +38,14 @@ public record JobRecord(Map<String, String> fields, Duration age) {
     }
   }
 
-  String format() {
+  /** The version comes first and has a fixed width, so that a quorum can compare the texts. */
+  String formatAfter(JobRecord stored, long now) {
+    long version = Math.max(stored.number("version").orElse(0L) + 1, now);
     return fields.entrySet().stream()
         .map(field -> field.getKey() + "=" + URLEncoder.encode(field.getValue(), UTF_8))
         .sorted()
-        .collect(Collectors.joining(" "));
+        .collect(
+            Collectors.joining(" ", String.format(Locale.ROOT, "version=%019d ", version), ""));
   }
 
   /** Returns a field, or nothing if it is absent or empty. */
@@ -83,7 +87,10 @@ public record JobRecord(Map<String, String> fields, Duration age) {
   JobRecord next(JobTrigger trigger) {
     Occurrences used =
         trigger.kind() == JobTrigger.Kind.OCCURRENCE
-            ? occurrences().plus(trigger, number("scheduled").equals(number("before")))
+            ? occurrences()
+                .plus(
+                    trigger,
+                    number("scheduled").isPresent() && number("scheduled").equals(number("before")))
             : occurrences();
     return NONE.with("success", text("success").orElse(""))
         .with("scheduled", trigger.scheduledAt().toEpochMilli())

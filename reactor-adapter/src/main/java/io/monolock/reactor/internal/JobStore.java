@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.reactor.internal;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
@@ -14,6 +16,7 @@ import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.ThreadLocalRandom;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 /**
  * The state of one job, as three locks beside the job's own: the record of its latest run, a pause,
@@ -75,8 +78,8 @@ public final class JobStore {
     return read(recordKey);
   }
 
-  Mono<Void> write(JobRecord record, Duration ttl) {
-    return put(recordKey, record, ttl);
+  Mono<Void> write(JobRecord stored, JobRecord record, Duration ttl) {
+    return put(recordKey, stored, record, ttl);
   }
 
   /** Marks a run as alive, or completes empty if another one is. The caller refreshes the lock. */
@@ -96,7 +99,9 @@ public final class JobStore {
   /** Pauses the job for that time, or else until it is resumed. A time of zero resumes it. */
   public Mono<Void> pause(Optional<Duration> time) {
     Object length = time.<Object>map(Duration::toMillis).orElse(UNTIL_RESUMED);
-    return put(pauseKey, JobRecord.NONE.with("pause", length), longest);
+    return read(pauseKey)
+        .flatMapMany(stored -> put(pauseKey, stored, JobRecord.NONE.with("pause", length), longest))
+        .then();
   }
 
   /** Emits the rest of a timed pause, no time for another pause, and nothing without one. */
@@ -128,8 +133,11 @@ public final class JobStore {
         .defaultIfEmpty(JobRecord.NONE);
   }
 
-  private Mono<Void> put(String key, JobRecord value, Duration ttl) {
-    String text = value.with("ttl", ttl.toMillis()).format();
+  private Mono<Void> put(String key, JobRecord stored, JobRecord value, Duration ttl) {
+    String text =
+        value
+            .with("ttl", ttl.toMillis())
+            .formatAfter(stored, Schedulers.parallel().now(MILLISECONDS));
     LockOptions kept = options(ttl).holdAtLeast(ttl).token(OWNER).metadata(text);
     return locker.acquire(key, kept.waitAtMost(Duration.ZERO)).flatMapMany(Lock::release).then();
   }

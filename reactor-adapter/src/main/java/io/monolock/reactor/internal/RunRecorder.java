@@ -58,12 +58,9 @@ final class RunRecorder {
     this.trigger = trigger;
     this.runner = runner;
     this.onRecord = onRecord;
-    // A quorum tells the latest value by its TTL.
     this.retention =
-        store.longest().equals(JobTrigger.LONGEST)
-            ? JobTrigger.shorter(
-                trigger.period().multipliedBy(2).plus(SHORTEST_RETENTION), store.longest())
-            : store.longest();
+        JobTrigger.shorter(
+            trigger.period().multipliedBy(2).plus(SHORTEST_RETENTION), store.longest());
   }
 
   synchronized boolean hasBegun() {
@@ -158,7 +155,7 @@ final class RunRecorder {
             .flatMapMany(
                 stored ->
                     mayWrite()
-                        ? store.write(record, retention)
+                        ? store.write(stored, record, retention)
                         : Mono.error(new IllegalStateException("The run has lost its lock")))
             .then()
             .doOnError(

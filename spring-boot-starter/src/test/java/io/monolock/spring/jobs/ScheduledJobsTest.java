@@ -3,7 +3,6 @@ package io.monolock.spring.jobs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import io.monolock.Lock;
@@ -28,6 +27,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.aspectj.lang.annotation.AfterReturning;
@@ -138,7 +138,8 @@ class ScheduledJobsTest {
   }
 
   private static void fireInBackground(Instance instance, String method) {
-    new Thread(() -> catchThrowable(() -> instance.scheduler().fire(method))).start();
+    // The tests judge the outcome by the events and the status.
+    new Thread(new FutureTask<>(() -> instance.scheduler().fire(method), null)).start();
   }
 
   @Test
