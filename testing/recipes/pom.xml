@@ -37,6 +37,11 @@
     </dependency>
     <dependency>
       <groupId>io.monolock</groupId>
+      <artifactId>monolock-quorum</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>io.monolock</groupId>
       <artifactId>monolock-test</artifactId>
       <scope>test</scope>
     </dependency>
