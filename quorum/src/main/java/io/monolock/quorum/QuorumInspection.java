@@ -43,7 +43,10 @@ final class QuorumInspection {
         .ask(JobKeys.isOverwritten(key) ? this::latestValue : this::majorityHolder);
   }
 
-  /** Any majority has a member with the last write, whose version makes it the greatest text. */
+  /**
+   * Any majority has a member with the last successful write, whose version makes it the greatest
+   * text.
+   */
   private @Nullable Mono<Holder> latestValue(Broadcast<Optional<Holder>> broadcast) {
     if (broadcast.answers().size() < quorum.majority()) {
       return broadcast.pending() > 0 ? null : Mono.error(broadcast.failure(TIMEOUT));

@@ -28,6 +28,7 @@ import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.SignalType;
 import reactor.core.scheduler.Schedulers;
@@ -200,11 +201,13 @@ class JobTest extends InVirtualTime {
     VirtualTimeScheduler.reset();
     ReactiveLocker real = ReactiveLocker.create(InMemoryLockStore.create());
 
-    Mono<String> result =
-        Mono.defer(() -> Job.of(real, "report").runEvery(HOUR, Mono.just("done")))
+    // Several, because a secure random source has a small buffer.
+    Flux<String> results =
+        Flux.range(0, 10)
+            .concatMap(job -> Job.of(real, "report:" + job).runEvery(HOUR, Mono.just("done")))
             .subscribeOn(Schedulers.parallel());
 
-    assertThat(result.block(ofMinutes(1))).isEqualTo("done");
+    assertThat(results.count().block(ofMinutes(1))).isEqualTo(10);
     real.close().block(ofMinutes(1));
   }
 
