@@ -243,6 +243,19 @@ class Snippets {
   }
 
   @Test
+  void jobRunsOnceForAScheduledTime() {
+    Instant scheduledTime = Instant.now();
+    AtomicInteger reports = new AtomicInteger();
+    Mono<Void> writeReport = Mono.fromRunnable(reports::incrementAndGet);
+
+    Job report = Job.of(locker, "hourly-report");
+    Mono<Void> run = report.runAt(scheduledTime, Duration.ofHours(1), writeReport);
+
+    run.repeat(1).blockLast(TIMEOUT);
+    assertThat(reports).hasValue(1);
+  }
+
+  @Test
   void leaderHasFencingToken() {
     Leadership leadership = Leadership.of(locker, "projection", locker.defaults().fenced(true));
     Flux<Long> offsets = leadership.whileLeader(lock -> project(lock.fencingToken().getAsLong()));
