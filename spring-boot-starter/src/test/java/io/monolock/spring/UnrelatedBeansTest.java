@@ -50,6 +50,7 @@ import org.springframework.boot.context.properties.bind.AbstractBindHandler;
 import org.springframework.boot.context.properties.bind.BindContext;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
@@ -126,6 +127,7 @@ class UnrelatedBeansTest {
   @Test
   void postProcessorsAndAdvisorsHaveNoArguments() {
     withStarter(runner(LazyBeans.class))
+        .withConfiguration(AutoConfigurations.of(DataRedisAutoConfiguration.class))
         .run(
             context -> {
               ConfigurableListableBeanFactory beans = context.getBeanFactory();

@@ -66,8 +66,8 @@ public final class LockedAutoConfiguration {
   }
 
   @Bean
-  static ScheduledJobs monolockScheduledJobs(ConfigurableListableBeanFactory beans) {
-    return new ScheduledJobs(beans);
+  static ScheduledJobs monolockScheduledJobs() {
+    return new ScheduledJobs();
   }
 
   @Bean

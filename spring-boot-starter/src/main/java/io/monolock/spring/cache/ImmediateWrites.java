@@ -5,8 +5,11 @@ import static java.util.Objects.requireNonNull;
 
 import java.time.Duration;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.springframework.beans.BeansException;
 import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.BeanFactoryAware;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.cache.autoconfigure.RedisCacheManagerBuilderCustomizer;
@@ -60,12 +63,18 @@ final class ImmediateWrites {
   }
 
   /** A finished manager has no setter for its writer, and the writer shows none of its settings. */
-  record OfApplication(ConfigurableListableBeanFactory beans, LockedCaching caching)
-      implements BeanPostProcessor {
+  static final class OfApplication implements BeanPostProcessor, BeanFactoryAware {
+
+    private @Nullable ConfigurableListableBeanFactory beans;
+
+    @Override
+    public void setBeanFactory(BeanFactory factory) {
+      beans = (ConfigurableListableBeanFactory) factory;
+    }
 
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
-      if (bean instanceof RedisCacheManager && !isManagedByBoot(beans)) {
+      if (bean instanceof RedisCacheManager && !isManagedByBoot(requireNonNull(beans))) {
         try {
           replaceDefaultWriter(new DirectFieldAccessor(bean));
         } catch (BeansException e) {
@@ -90,6 +99,8 @@ final class ImmediateWrites {
                         .batchStrategy(read(settings, "batchStrategy", BatchStrategy.class))
                         .collectStatistics(
                             read(settings, "statistics", CacheStatisticsCollector.class)));
+        LockedCaching caching =
+            requireNonNull(beans).getBean(LockedCaching.BEAN_NAME, LockedCaching.class);
         manager.setPropertyValue(
             "cacheWriter", new WriterChoice(caching, immediate, writer).asWriter());
       }

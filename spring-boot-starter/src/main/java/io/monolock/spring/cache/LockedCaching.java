@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.cache;
 
+import static java.util.Objects.requireNonNull;
+
 import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
 import io.monolock.spring.Locked;
@@ -19,6 +21,8 @@ import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.BeanFactoryAware;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostProcessor;
 import org.springframework.cache.Cache;
@@ -34,17 +38,20 @@ import org.springframework.util.ReflectionUtils.MethodFilter;
  * method caches, or if a bean that takes locks depends on one that caches, even indirectly.
  */
 final class LockedCaching
-    implements SmartInstantiationAwareBeanPostProcessor, AopInfrastructureBean {
+    implements SmartInstantiationAwareBeanPostProcessor, BeanFactoryAware, AopInfrastructureBean {
 
-  private final ConfigurableListableBeanFactory beans;
+  static final String BEAN_NAME = "monolockLockedCaching";
+
   private final Set<String> reachingCache = ConcurrentHashMap.newKeySet();
   private final Set<String> lockers = ConcurrentHashMap.newKeySet();
   private final Map<Class<?>, Set<Method>> lockedMethods = new ConcurrentHashMap<>();
   private volatile boolean isFound;
   private volatile boolean hasRedisCache;
+  private @Nullable ConfigurableListableBeanFactory beans;
 
-  LockedCaching(ConfigurableListableBeanFactory beans) {
-    this.beans = beans;
+  @Override
+  public void setBeanFactory(BeanFactory factory) {
+    beans = (ConfigurableListableBeanFactory) factory;
   }
 
   void onRedisCache() {
@@ -68,7 +75,7 @@ final class LockedCaching
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
     Class<?> type = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
-    List<String> dependencies = List.of(beans.getDependenciesForBean(name));
+    List<String> dependencies = List.of(requireNonNull(beans).getDependenciesForBean(name));
     if (bean instanceof ReactiveLocker
         || bean instanceof BlockingLocker
         || type.getName().startsWith("io.monolock.coroutines.")) {

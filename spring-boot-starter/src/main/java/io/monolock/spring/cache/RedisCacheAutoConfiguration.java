@@ -34,17 +34,16 @@ class RedisCacheAutoConfiguration {
 
   private RedisCacheAutoConfiguration() {}
 
-  @Bean
+  @Bean(LockedCaching.BEAN_NAME)
   @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-  static LockedCaching monolockLockedCaching(ConfigurableListableBeanFactory beans) {
-    return new LockedCaching(beans);
+  static LockedCaching monolockLockedCaching() {
+    return new LockedCaching();
   }
 
   @Bean
   @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-  static ImmediateWrites.OfApplication monolockOwnCacheManagerWrites(
-      ConfigurableListableBeanFactory beans, LockedCaching caching) {
-    return new ImmediateWrites.OfApplication(beans, caching);
+  static ImmediateWrites.OfApplication monolockOwnCacheManagerWrites() {
+    return new ImmediateWrites.OfApplication();
   }
 
   @Configuration(proxyBeanMethods = false)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.jobs;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.stream.Collectors.toUnmodifiableSet;
 
 import io.monolock.reactor.internal.JobStore;
@@ -18,6 +19,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.Advisor;
@@ -26,6 +28,8 @@ import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.beans.factory.BeanFactory;
+import org.springframework.beans.factory.BeanFactoryAware;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -45,18 +49,24 @@ import org.springframework.util.ReflectionUtils.MethodFilter;
  * advice has been added and before Spring schedules it.
  */
 public final class ScheduledJobs
-    implements BeanPostProcessor, SmartInitializingSingleton, AopInfrastructureBean {
+    implements BeanPostProcessor,
+        BeanFactoryAware,
+        SmartInitializingSingleton,
+        AopInfrastructureBean {
 
   private static final Logger LOG = LoggerFactory.getLogger(ScheduledJobs.class);
 
-  private final ConfigurableListableBeanFactory beans;
   private final List<ScheduledJob> jobs = new CopyOnWriteArrayList<>();
   private final Map<Class<?>, Set<Method>> scheduledMethods = new ConcurrentHashMap<>();
   private final List<Consumer<ScheduledJob>> listeners = new CopyOnWriteArrayList<>();
+  private @Nullable ConfigurableListableBeanFactory beans;
 
   /** Created by Spring. */
-  public ScheduledJobs(ConfigurableListableBeanFactory beans) {
-    this.beans = beans;
+  public ScheduledJobs() {}
+
+  @Override
+  public void setBeanFactory(BeanFactory factory) {
+    beans = (ConfigurableListableBeanFactory) factory;
   }
 
   /** Returns the jobs that run once per trigger, by name. */
@@ -118,7 +128,7 @@ public final class ScheduledJobs
           .ifPresent(
               job -> {
                 // A scoped bean replaces its predecessor, whereas prototypes add up.
-                if (!beans.containsBeanDefinition(name)
+                if (!requireNonNull(beans).containsBeanDefinition(name)
                     || !beans.getBeanDefinition(name).isPrototype()) {
                   jobs.removeIf(earlier -> earlier.name().equals(job.name()));
                 }
@@ -140,7 +150,8 @@ public final class ScheduledJobs
   /** Registered this late, the configurer comes after all others, which may set a scheduler. */
   @Override
   public void afterSingletonsInstantiated() {
-    beans.registerSingleton("monolockJobScheduling", (SchedulingConfigurer) this::configureTasks);
+    requireNonNull(beans)
+        .registerSingleton("monolockJobScheduling", (SchedulingConfigurer) this::configureTasks);
   }
 
   private void configureTasks(ScheduledTaskRegistrar tasks) {
