@@ -102,7 +102,7 @@ public final class Job {
     }
     this.locker = locker;
     this.keys = List.copyOf(keys);
-    this.options = options;
+    this.options = options.finishLimit().isPresent() ? options : options.finishOnCancel(true);
     this.store = new JobStore(locker, keys, requireNonNull(name, "name"));
   }
 
@@ -141,8 +141,9 @@ public final class Job {
    * count if it came from a clock that was far ahead, and this trigger is less than a period late.
    *
    * <p>The trigger is also skipped while the job is running or paused. If something else holds a
-   * key, it waits as {@link ReactiveLocker#withLock} does, with the same errors and rules for
-   * cancellation. A run that fails or is cancelled is not repeated, so put retries into the work.
+   * key, it waits as {@link ReactiveLocker#withLock} does, with the same errors. A failed run is
+   * not repeated, so put retries and timeouts into the work. For the same reason, a run finishes
+   * after a cancellation unless {@code finishOnCancel} is set to false.
    *
    * @param scheduledTime the same on all instances, to the millisecond
    * @param period the time until the next scheduled time

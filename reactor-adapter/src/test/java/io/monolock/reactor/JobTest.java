@@ -264,7 +264,8 @@ class JobTest extends InVirtualTime {
 
   @Test
   void cancelledRunAndLostLockAreNoSuccess() {
-    cancel(trigger(first, 0, Mono.never()));
+    LockOptions stoppable = locker.defaults().finishOnCancel(false);
+    cancel(trigger(Job.of(locker, List.of("report"), "", stoppable), 0, Mono.never()));
     assertThat(lastRun().outcome()).isEqualTo(Outcome.CANCELLED);
     assertThat(status().running()).isFalse();
     assertThat(isFree("report")).isTrue();
@@ -280,9 +281,7 @@ class JobTest extends InVirtualTime {
 
   @Test
   void runThatFinishesAfterACancellationStaysRunningUntilItSucceeds() {
-    Job finishing = Job.of(locker, List.of("report"), "", locker.defaults().finishOnCancel(true));
-
-    cancel(trigger(finishing, 0, taking(ofMinutes(2))));
+    cancel(trigger(first, 0, taking(ofMinutes(2))));
     advanceTime(ofMinutes(1));
     assertThat(status().running()).isTrue();
     advanceTime(ofMinutes(1));

@@ -4,19 +4,16 @@ package io.monolock.spring.docs;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.monolock.LockObserver;
 import io.monolock.ReactiveLocker;
+import io.monolock.spring.jobs.ManualScheduler;
 import io.monolock.test.RedisServer;
-import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
-import java.time.ZoneOffset;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
@@ -27,10 +24,7 @@ import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.scheduling.TaskScheduler;
 import org.springframework.scheduling.annotation.EnableScheduling;
-import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
-import org.springframework.scheduling.config.ScheduledTaskHolder;
 import reactor.core.Disposable;
 import reactor.core.Disposables;
 import reactor.core.publisher.Mono;
@@ -45,7 +39,7 @@ class JobUnderFaultsTest {
   private final Snippets.Reports reports = new Snippets.Reports();
   private final List<ConfigurableApplicationContext> instances = new ArrayList<>();
   private final RedisServer redis = RedisServer.builder().persistent().start();
-  private final AtomicInteger retrying = new AtomicInteger();
+  private final Instant start = Instant.now().truncatedTo(ChronoUnit.HOURS);
   private final Disposable.Composite schedules = Disposables.composite();
 
   @EnableScheduling
@@ -54,13 +48,6 @@ class JobUnderFaultsTest {
 
   @BeforeEach
   void startInstances() {
-    LockObserver observer =
-        new LockObserver() {
-          @Override
-          public void waiting(long id, Set<String> keys) {
-            retrying.incrementAndGet();
-          }
-        };
     for (int i = 0; i < 3; i++) {
       instances.add(
           new SpringApplicationBuilder(App.class, Snippets.Jobs.class)
@@ -69,19 +56,12 @@ class JobUnderFaultsTest {
               .initializers(
                   context -> {
                     context.getBeanFactory().registerSingleton("reports", reports);
-                    context.getBeanFactory().registerSingleton("observer", observer);
-                    // The scheduler's clock is fixed, so only the test triggers the job.
-                    context.getBeanFactory().registerSingleton("taskScheduler", idleScheduler());
+                    context
+                        .getBeanFactory()
+                        .registerSingleton("taskScheduler", new ManualScheduler(start.toString()));
                   })
               .run());
     }
-  }
-
-  private static TaskScheduler idleScheduler() {
-    SimpleAsyncTaskScheduler scheduler = new SimpleAsyncTaskScheduler();
-    scheduler.setClock(Clock.fixed(Instant.EPOCH, ZoneOffset.UTC));
-    scheduler.setDaemon(true);
-    return scheduler;
   }
 
   @AfterEach
@@ -92,14 +72,11 @@ class JobUnderFaultsTest {
   }
 
   private void triggerScheduledMethod(ConfigurableApplicationContext instance) {
-    instance
-        .getBean(ScheduledTaskHolder.class)
-        .getScheduledTasks()
-        .forEach(task -> task.getTask().getRunnable().run());
+    instance.getBean(ManualScheduler.class).fire("writeReport");
   }
 
-  private void triggerOncePer(ConfigurableApplicationContext instance) {
-    AtomicLong millis = new AtomicLong(Duration.ofHours(1).toMillis() - 1);
+  private void triggerJob(ConfigurableApplicationContext instance) {
+    AtomicLong millis = new AtomicLong(start.plus(Duration.ofHours(1)).toEpochMilli() - 1);
     InstantSource clock = () -> Instant.ofEpochMilli(millis.getAndIncrement());
     Mono<String> job = reports.write().thenReturn("done");
     Disposable schedule =
@@ -113,8 +90,8 @@ class JobUnderFaultsTest {
   }
 
   @Test
-  void oncePerRunsOnceDuringRedisRestart() {
-    assertOneRunAfterRestart(this::triggerOncePer);
+  void jobRunsOnceDuringRedisRestart() {
+    assertOneRunAfterRestart(this::triggerJob);
   }
 
   @Test
@@ -123,8 +100,8 @@ class JobUnderFaultsTest {
   }
 
   @Test
-  void oncePerFinishesDuringDeploy() {
-    assertRunFinishesDuringDeploy(this::triggerOncePer);
+  void jobFinishesDuringDeploy() {
+    assertRunFinishesDuringDeploy(this::triggerJob);
   }
 
   private void assertRunFinishesDuringDeploy(Consumer<ConfigurableApplicationContext> trigger) {
@@ -138,7 +115,7 @@ class JobUnderFaultsTest {
     schedules.dispose();
     CompletableFuture<Void> shutdown = CompletableFuture.runAsync(running::close);
     locker.shutdownAnnounced().block(TIMEOUT);
-    triggerScheduledMethod(instances.get(1));
+    trigger.accept(instances.get(1));
     await().during(Duration.ofSeconds(1)).atMost(TIMEOUT).until(() -> !shutdown.isDone());
     work.tryEmitEmpty();
 
@@ -149,11 +126,13 @@ class JobUnderFaultsTest {
   private void assertOneRunAfterRestart(Consumer<ConfigurableApplicationContext> trigger) {
     redis.stop();
     instances.forEach(trigger);
-    await().atMost(TIMEOUT).until(() -> retrying.get() == instances.size());
+    await().during(Duration.ofSeconds(1)).atMost(TIMEOUT).until(() -> reports.written.get() == 0);
 
     redis.restart();
 
+    await().atMost(TIMEOUT).until(() -> reports.written.get() > 0);
     await()
+        .during(Duration.ofSeconds(2))
         .atMost(TIMEOUT)
         .until(
             () ->
