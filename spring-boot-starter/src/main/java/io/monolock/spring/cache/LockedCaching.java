@@ -5,9 +5,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
+import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.spring.Locked;
 import java.lang.reflect.Method;
-import java.util.List;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -20,6 +23,7 @@ import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.BeanFactoryAware;
@@ -32,17 +36,22 @@ import org.springframework.core.MethodIntrospector;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils.MethodFilter;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.util.context.ContextView;
 
 /**
- * Finds out whether locked code can reach a cache, as the beans are created. It can if a locked
- * method caches, or if a bean that takes locks depends on one that caches, even indirectly.
+ * Finds out whether locked code can reach a cache. It can if a locked method caches, if a bean that
+ * takes locks depends on one that caches, even indirectly, or if a caching method's result has been
+ * subscribed to under a lock.
  */
 final class LockedCaching
     implements SmartInstantiationAwareBeanPostProcessor, BeanFactoryAware, AopInfrastructureBean {
 
   static final String BEAN_NAME = "monolockLockedCaching";
 
-  private final Set<String> reachingCache = ConcurrentHashMap.newKeySet();
+  private final Set<String> caching = ConcurrentHashMap.newKeySet();
+  private final Set<String> locking = ConcurrentHashMap.newKeySet();
   private final Set<String> lockers = ConcurrentHashMap.newKeySet();
   private final Map<Class<?>, Set<Method>> lockedMethods = new ConcurrentHashMap<>();
   private volatile boolean isFound;
@@ -59,7 +68,30 @@ final class LockedCaching
   }
 
   boolean waitsForWrites() {
+    if (hasRedisCache && !isFound && !locking.isEmpty() && lockingBeanDependsOnCache()) {
+      isFound = true;
+    }
     return isFound && hasRedisCache;
+  }
+
+  /** Spring registers a lazy dependency at its first use and tells nobody, so this is repeated. */
+  private boolean lockingBeanDependsOnCache() {
+    Set<String> seen = new HashSet<>(caching);
+    Deque<String> open = new ArrayDeque<>(seen);
+    while (!open.isEmpty()) {
+      String name = open.pop();
+      String injectedAs =
+          ScopedProxyUtils.isScopedTarget(name) ? ScopedProxyUtils.getOriginalBeanName(name) : name;
+      for (String dependent : requireNonNull(beans).getDependentBeans(injectedAs)) {
+        if (locking.contains(dependent)) {
+          return true;
+        }
+        if (!lockers.contains(dependent) && seen.add(dependent)) {
+          open.push(dependent);
+        }
+      }
+    }
+    return false;
   }
 
   /** Makes an asynchronous result end on a thread that may wait for a write. */
@@ -75,18 +107,16 @@ final class LockedCaching
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
     Class<?> type = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
-    List<String> dependencies = List.of(requireNonNull(beans).getDependenciesForBean(name));
     if (bean instanceof ReactiveLocker
         || bean instanceof BlockingLocker
         || type.getName().startsWith("io.monolock.coroutines.")) {
       lockers.add(name);
     } else if (bean instanceof CacheManager || bean instanceof Cache) {
-      reachingCache.add(name);
-    } else if (dependencies.stream().anyMatch(reachingCache::contains)) {
-      reachingCache.add(name);
-      if (dependencies.stream().anyMatch(lockers::contains) || !lockedMethodsOf(type).isEmpty()) {
-        isFound = true;
-      }
+      caching.add(name);
+    } else if (Stream.of(requireNonNull(beans).getDependenciesForBean(name))
+            .anyMatch(lockers::contains)
+        || (bean instanceof Advised && !lockedMethodsOf(type).isEmpty())) {
+      locking.add(name);
     }
     for (Object each = bean;
         each instanceof Advised proxy;
@@ -94,7 +124,7 @@ final class LockedCaching
       for (Advisor advisor : proxy.getAdvisors()) {
         if (advisor instanceof PointcutAdvisor cache
             && cache.getAdvice() instanceof CacheInterceptor) {
-          reachingCache.add(name);
+          caching.add(name);
           onCachingProxy(proxy, cache, type);
         }
       }
@@ -130,7 +160,21 @@ final class LockedCaching
 
     @Override
     public @Nullable Object invoke(MethodInvocation call) throws Throwable {
-      return caching.offEventLoop(call.proceed());
+      Object result = call.proceed();
+      if (result instanceof Mono<?> mono) {
+        return Mono.deferContextual(subscriber -> (Mono<?>) forSubscriber(mono, subscriber));
+      }
+      if (result instanceof Flux<?> flux) {
+        return Flux.deferContextual(subscriber -> (Flux<?>) forSubscriber(flux, subscriber));
+      }
+      return caching.offEventLoop(result);
+    }
+
+    private Object forSubscriber(Object result, ContextView subscriber) {
+      if (EnclosingLocks.of(subscriber) != null) {
+        caching.isFound = true;
+      }
+      return requireNonNull(caching.offEventLoop(result));
     }
   }
 }

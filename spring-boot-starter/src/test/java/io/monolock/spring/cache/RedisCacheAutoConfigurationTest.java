@@ -43,6 +43,9 @@ import org.springframework.cache.annotation.Cacheable;
 import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Lazy;
+import org.springframework.context.annotation.Scope;
+import org.springframework.context.annotation.ScopedProxyMode;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
 import org.springframework.data.redis.cache.BatchStrategies;
@@ -56,6 +59,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
 import org.springframework.test.util.AopTestUtils;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Schedulers;
 
 class RedisCacheAutoConfigurationTest {
 
@@ -324,6 +328,102 @@ class RedisCacheAutoConfigurationTest {
         .run(
             context ->
                 assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false));
+  }
+
+  static class LazyCaller {
+    @Autowired @Lazy Catalog catalog;
+
+    @Locked(key = "price")
+    Mono<String> reprice() {
+      return Mono.fromCallable(catalog::toString);
+    }
+  }
+
+  @Test
+  void lazyDependencyCountsOnceItIsUsed() {
+    runner
+        .withUserConfiguration(LazyCaller.class, Catalog.class, Unrelated.class)
+        .run(
+            context -> {
+              context.getBean(LazyCaller.class).reprice().block();
+
+              assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
+            });
+  }
+
+  @Scope(scopeName = "prototype", proxyMode = ScopedProxyMode.TARGET_CLASS)
+  static class ScopedCatalog extends Catalog {
+    void load() {}
+  }
+
+  @Test
+  void scopedDependencyCountsOnceItIsUsed() {
+    runner
+        .withUserConfiguration(LockedCaller.class, ScopedCatalog.class, Unrelated.class)
+        .run(
+            context -> {
+              context.getBean(ScopedCatalog.class).load();
+
+              assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
+            });
+  }
+
+  static class CircularCatalog {
+    @Autowired CircularCaller caller;
+    @Autowired CacheManager caches;
+  }
+
+  static class CircularCaller {
+    @Autowired CircularCatalog catalog;
+
+    @Locked(key = "price")
+    void reprice() {}
+  }
+
+  @Test
+  void circularDependencyCounts() {
+    runner
+        .withAllowCircularReferences(true)
+        .withUserConfiguration(CircularCatalog.class, CircularCaller.class)
+        .run(
+            context ->
+                assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false));
+  }
+
+  static class Stock {
+    @CachePut(cacheNames = "price", key = "'42'")
+    Mono<String> mono() {
+      return Mono.just("100");
+    }
+
+    @CachePut(cacheNames = "price", key = "'42'")
+    Flux<String> flux() {
+      return Flux.just("100");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void cachingMethodThatIsSubscribedUnderALockCountsHoweverItWasFound(boolean many) {
+    runner
+        .withBean(Stock.class)
+        .run(
+            context -> {
+              Stock stock = context.getBean(Stock.class);
+              Mono<String> write = Mono.defer(() -> many ? stock.flux().last() : stock.mono());
+              write.block();
+              await().until(() -> redis.commandAsLong("DEL", "price::42") == 1);
+              assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true);
+              redis.command("CLIENT", "PAUSE", "60000", "WRITE");
+
+              var update =
+                  context
+                      .getBean(ReactiveLocker.class)
+                      .withLock("price", write.subscribeOn(Schedulers.boundedElastic()))
+                      .toFuture();
+
+              assertLockedUntilWritten(context, update);
+            });
   }
 
   @Test
