@@ -7,6 +7,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.adapter.GrantedLock;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.ManualScope;
 import io.monolock.reactor.ReentrantLocker;
@@ -185,6 +186,9 @@ public final class BlockingLock implements AutoCloseable {
     if (closed.compareAndSet(false, true)) {
       if (bodyThread == null || Thread.currentThread().equals(bodyThread)) {
         interrupter.disarm();
+      }
+      if (bodyThread == null && lock instanceof GrantedLock granted) {
+        granted.reportReleaseCall();
       }
       endScope();
     }

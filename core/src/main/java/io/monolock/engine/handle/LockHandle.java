@@ -175,7 +175,8 @@ public final class LockHandle implements GrantedLock, HoldListener {
     return release(engine.commandTimeout());
   }
 
-  private void reportReleaseCall() {
+  @Override
+  public void reportReleaseCall() {
     Runnable action = onReleaseCall;
     if (action != null) {
       action.run();

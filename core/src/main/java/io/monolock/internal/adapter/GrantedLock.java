@@ -27,8 +27,12 @@ public interface GrantedLock extends Lock {
   /** Returns what is left of the minimum hold, or zero. */
   Duration remainingMinimumHold();
 
-  /**
-   * Sets an action that {@link #release} and {@link #releaseAndKeepFor} run when they are called.
-   */
+  /** Sets the action that {@link #reportReleaseCall} runs. */
   void onReleaseCall(Runnable action);
+
+  /**
+   * Reports that the calling thread is ending the lock, as {@link #release} and {@link
+   * #releaseAndKeepFor} do.
+   */
+  void reportReleaseCall();
 }

@@ -250,23 +250,31 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
               && (!reactive.isEmpty() || AwaitedSubscriptions.isAwaited(context))) {
             return explained.doOnNext(lock -> watch(lock, request, joined));
           }
+          Thread subscriber = Thread.currentThread();
           return request == null && reactive.isEmpty()
-              ? explained.doOnNext(this::watchRelease)
+              ? explained.doOnNext(lock -> watchRelease(lock, subscriber, joined))
               : explained;
         });
   }
 
   /**
    * A thread that releases a lock itself has waited for it in some way, such as through a future.
-   * If its transaction was running at the grant, the lock was taken in it.
+   * The lock was taken in the transaction in which that thread subscribed, or else in its current
+   * one if that was running at the grant.
    */
-  private void watchRelease(Lock lock) {
+  private void watchRelease(Lock lock, Thread subscriber, @Nullable TransactionLocks subscribedIn) {
     long grantedAt = System.nanoTime();
     if (lock instanceof GrantedLock granted) {
       granted.onReleaseCall(
           () -> {
-            if (BeginTimes.beganBefore(grantedAt) && AwaitedSubscriptions.isOwnCall()) {
-              TransactionLocks joined = BlockingSynchronization.ofThread(warnings).current();
+            boolean isKnown =
+                subscribedIn != null
+                    && !subscribedIn.isCompleted()
+                    && Thread.currentThread().equals(subscriber);
+            if ((isKnown || BeginTimes.beganBefore(grantedAt))
+                && AwaitedSubscriptions.isOwnCall()) {
+              TransactionLocks joined =
+                  isKnown ? subscribedIn : BlockingSynchronization.ofThread(warnings).current();
               if (joined != null && !joined.isReadOnly()) {
                 watch(lock, null, joined);
               }

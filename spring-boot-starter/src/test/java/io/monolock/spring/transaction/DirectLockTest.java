@@ -17,6 +17,7 @@ import io.monolock.spring.LockerBuilderCustomizer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntConsumer;
@@ -48,7 +49,8 @@ class DirectLockTest extends JdbcTransactionFixture {
     STREAM,
     REACTIVE_HANDLE,
     HANDLE_FROM_FUTURE,
-    HANDLE_FROM_OTHER_THREAD
+    HANDLE_FROM_OTHER_THREAD,
+    BLOCKING_HANDLE_FROM_OTHER_THREAD
   }
 
   private final List<Integer> outcomes = new ArrayList<>();
@@ -78,6 +80,8 @@ class DirectLockTest extends JdbcTransactionFixture {
         service.inNewTransaction(NO_OP);
         lock.release().block();
       }
+      case BLOCKING_HANDLE_FROM_OTHER_THREAD ->
+          CompletableFuture.supplyAsync(() -> blocking.acquire(key, options)).join().close();
     }
   }
 
@@ -267,6 +271,27 @@ class DirectLockTest extends JdbcTransactionFixture {
           Mono<Boolean> release = locker.acquire("b").toFuture().join().release();
           afterCompletion(status -> release.block());
           locker.acquire("c").flatMap(Lock::release).toFuture().join();
+        });
+  }
+
+  @Test
+  void lockFromAFutureCountsWhileItsTransactionIsSuspended() {
+    assertRollsBack(
+        "a",
+        () -> {
+          Lock lock = locker.acquire("a").toFuture().join();
+          service.inNewTransaction(() -> lock.release().block());
+        });
+    assertRollsBack(
+        "b",
+        () -> {
+          Lock lock = locker.acquire("b").toFuture().join();
+          service.outsideTransaction(() -> lock.release().block());
+        });
+    assertCommits(
+        () -> {
+          Lock lock = locker.acquire("c").toFuture().join();
+          CompletableFuture.runAsync(() -> lock.release().block()).join();
         });
   }
 
