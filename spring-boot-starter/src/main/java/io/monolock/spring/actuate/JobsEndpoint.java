@@ -9,6 +9,7 @@ import io.monolock.reactor.Job;
 import io.monolock.spring.jobs.ScheduledJob;
 import io.monolock.spring.jobs.ScheduledJobs;
 import io.monolock.spring.properties.EndpointProperties;
+import io.monolock.spring.properties.PropertyUnits;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -20,7 +21,6 @@ import org.springframework.boot.actuate.endpoint.annotation.ReadOperation;
 import org.springframework.boot.actuate.endpoint.annotation.WriteOperation;
 import org.springframework.boot.actuate.endpoint.web.WebEndpointResponse;
 import org.springframework.boot.actuate.endpoint.web.annotation.WebEndpoint;
-import org.springframework.boot.convert.DurationStyle;
 import org.springframework.lang.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -48,7 +48,12 @@ class JobsEndpoint {
 
   @WriteOperation
   WebEndpointResponse<Object> pause(String job, @Nullable String duration) {
-    return change(job, stored -> duration == null ? stored.pause() : stored.pause(parse(duration)));
+    return change(
+        job,
+        stored ->
+            duration == null
+                ? stored.pause()
+                : stored.pause(PropertyUnits.parse("duration", duration)));
   }
 
   @DeleteOperation
@@ -72,15 +77,6 @@ class JobsEndpoint {
     List<String> names = jobs.all().stream().map(ScheduledJob::name).toList();
     return failure(
         WebEndpointResponse.STATUS_NOT_FOUND, "job must be one of " + names + ", was " + name);
-  }
-
-  /** Spring would take a bare number for milliseconds. */
-  private static Duration parse(String duration) {
-    if (duration.matches("[+-]?\\d+[a-zA-Z]+|P.+")) {
-      return DurationStyle.detectAndParse(duration);
-    }
-    throw new IllegalArgumentException(
-        "duration must be a number with a unit, like 30m or 2h, was " + duration);
   }
 
   /** A job whose keys cannot be evaluated must not hide the others. */

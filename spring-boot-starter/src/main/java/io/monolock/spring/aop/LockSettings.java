@@ -23,15 +23,11 @@ final class LockSettings {
   static final LockOptions ANY_DEFAULTS = LockOptions.of(Duration.ofSeconds(30));
 
   private final List<UnaryOperator<LockOptions>> settings;
-  private final boolean asksForFencing;
-
   private final Set<String> attributes;
 
-  private LockSettings(
-      List<UnaryOperator<LockOptions>> settings, boolean asksForFencing, Set<String> attributes) {
+  private LockSettings(List<UnaryOperator<LockOptions>> settings, Set<String> attributes) {
     this.attributes = Set.copyOf(attributes);
     this.settings = List.copyOf(settings);
-    this.asksForFencing = asksForFencing;
   }
 
   /**
@@ -45,12 +41,12 @@ final class LockSettings {
     for (UnaryOperator<LockOptions> setting : settings) {
       options = setting.apply(options);
     }
-    return asksForFencing || !options.fenced() || canBeFenced(options, keys)
+    return sets("fenced") || !options.fenced() || canBeFenced(options, keys)
         ? options
         : options.fenced(false);
   }
 
-  /** Returns whether the annotation has that duration or number. */
+  /** Returns whether the annotation has that duration, number or flag. */
   boolean sets(String attribute) {
     return attributes.contains(attribute);
   }
@@ -83,9 +79,7 @@ final class LockSettings {
     parser.number("weight", LockOptions::weight);
     parser.flag("fair", LockOptions::fair);
     parser.flag("holdUntilCommit", LockOptions::holdUntilCommit);
-    LockSettings parsed =
-        new LockSettings(
-            parser.settings, locked.getBooleanArray("fenced").length == 1, parser.given);
+    LockSettings parsed = new LockSettings(parser.settings, parser.given);
     // Invalid options must fail at startup. Each expression yields at least one key.
     int keys = Math.max(1, locked.getStringArray("keys").length);
     LockOptions options = parsed.applyTo(ANY_DEFAULTS, keys);
@@ -173,6 +167,7 @@ final class LockSettings {
     void flag(String attribute, BiFunction<LockOptions, Boolean, LockOptions> option) {
       boolean[] values = locked.getBooleanArray(attribute);
       if (isSet(attribute, "true or false", values.length)) {
+        given.add(attribute);
         settings.add(options -> option.apply(options, values[0]));
       }
     }

@@ -36,7 +36,7 @@ public final class PropertyUnits
           context
               .getBinder()
               .bind(name, Bindable.of(String.class))
-              .ifBound(text -> check(name, text));
+              .ifBound(text -> check(name.toString(), text));
         }
         return super.onSuccess(name, target, context, result);
       }
@@ -61,25 +61,30 @@ public final class PropertyUnits
             throw new IllegalArgumentException(
                 name + " must be a whole number with B, KB, MB or GB, like 4MB, was " + text);
           }
-          check(name, text);
-          try {
-            return DurationStyle.detectAndParse(text.strip());
-          } catch (IllegalArgumentException e) {
-            throw invalid(name, text); // Spring Boot would show only the cause.
-          }
+          return parse(name.toString(), text);
         }
         return super.onFailure(name, target, context, error);
       }
     };
   }
 
-  private static void check(ConfigurationPropertyName name, String text) {
+  /** Parses a time with a unit, or fails with an IllegalArgumentException that has the name. */
+  public static Duration parse(String name, String text) {
+    check(name, text);
+    try {
+      return DurationStyle.detectAndParse(text.strip());
+    } catch (IllegalArgumentException e) {
+      throw invalid(name, text); // Spring Boot would show only the cause.
+    }
+  }
+
+  private static void check(String name, String text) {
     if (NUMBER.matcher(text).matches() && !ZERO.matcher(text).matches()) {
       throw invalid(name, text);
     }
   }
 
-  private static IllegalArgumentException invalid(ConfigurationPropertyName name, String text) {
+  private static IllegalArgumentException invalid(String name, String text) {
     return new IllegalArgumentException(
         name
             + " must be a time with a unit, like 30s, 500ms or PT30S, was "
