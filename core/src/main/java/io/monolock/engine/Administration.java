@@ -137,7 +137,10 @@ final class Administration {
         keys,
         operation,
         timeoutReason,
-        () -> isClosed() ? Mono.error(Failures.closed(keys)) : call.get());
+        () ->
+            engine.lock().call(() -> engine.isClosedTo(keys))
+                ? Mono.error(Failures.closed(keys))
+                : call.get());
   }
 
   private boolean isClosed() {

@@ -142,6 +142,8 @@ final class Shutdown {
         Mono.create(
             sink -> {
               try {
+                engine.lock().run(engine::markClosingStore);
+                queues.failPendingCalls();
                 closingStore.tryEmitEmpty();
                 engine.store().close().subscribe(null, sink::error, sink::success);
               } catch (Throwable e) {

@@ -12,6 +12,7 @@ import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
@@ -40,7 +41,10 @@ final class QuorumInspection {
   /** Waits for more than a majority if it disagrees, because a member can have a stale holder. */
   Mono<Holder> inspect(String key) {
     return Broadcast.of(quorum, member -> member.store.inspect(key).singleOptional())
-        .ask(JobKeys.isOverwritten(key) ? this::latestValue : this::majorityHolder);
+        .ask(
+            key.endsWith(JobKeys.RECORD)
+                ? this::latestValue
+                : key.endsWith(JobKeys.PAUSE) ? this::agreedValue : this::majorityHolder);
   }
 
   /**
@@ -51,8 +55,25 @@ final class QuorumInspection {
     if (broadcast.answers().size() < quorum.majority()) {
       return broadcast.pending() > 0 ? null : Mono.error(broadcast.failure(TIMEOUT));
     }
-    return Mono.justOrEmpty(
+    return latestOf(broadcast.answers().values());
+  }
+
+  /** A majority with the same value shows that a later write on the other members has failed. */
+  private @Nullable Mono<Holder> agreedValue(Broadcast<Optional<Holder>> broadcast) {
+    for (List<Optional<Holder>> agreeing :
         broadcast.answers().values().stream()
+            .collect(groupingBy(answer -> answer.flatMap(Holder::metadata)))
+            .values()) {
+      if (agreeing.size() >= quorum.majority()) {
+        return latestOf(agreeing);
+      }
+    }
+    return broadcast.expected(Long.MAX_VALUE) > 0 ? null : latestValue(broadcast);
+  }
+
+  private static Mono<Holder> latestOf(Collection<Optional<Holder>> answers) {
+    return Mono.justOrEmpty(
+        answers.stream()
             .flatMap(Optional::stream)
             .max(
                 Comparator.comparing((Holder value) -> value.metadata().orElse(""))

@@ -188,7 +188,7 @@ public final class Job {
           Instant at = requireNonNullElse(scheduledTime, now);
           JobTrigger trigger = new JobTrigger(kind, at, period, Duration.between(at, now));
           return new JobRun(
-              store, trigger, runner, options, waitForStore, skip -> {}, record -> {});
+              store, trigger, runner, options, true, waitForStore, skip -> {}, record -> {});
         };
     return Flux.usingWhen(
             Mono.fromSupplier(newRun), run -> run.around(locked(run, work)), run -> run.close(null))

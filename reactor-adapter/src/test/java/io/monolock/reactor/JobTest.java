@@ -14,6 +14,7 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
+import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.Job.Outcome;
@@ -28,6 +29,8 @@ import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.SignalType;
@@ -168,12 +171,30 @@ class JobTest extends InVirtualTime {
   }
 
   @Test
-  void simultaneousTriggerIsSkippedLongBeforeItsWaitEnds() {
+  void triggerThatMayNotWaitDoesNotTakeALockThatIsReleasedLater() {
+    Lock holder = run(otherLocker().acquire("report", HOUR)).value();
+    LockOptions noWait = locker.defaults().waitAtMost(Duration.ZERO);
+    SignalProbe<String> refused =
+        trigger(Job.of(locker, List.of("report"), "", noWait), 0, Mono.just("done"));
+    run(holder.release());
+    advanceTime(ofSeconds(1));
+
+    refused.error(LockNotAcquiredException.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 10_000})
+  void simultaneousTriggerIsSkippedSoonWhateverItsWait(int waitMillis) {
+    LockOptions options = locker.defaults().waitAtMost(Duration.ofMillis(waitMillis));
+    ReactiveLocker winner = builder(store).defaults(options).build();
+    PartlyFailingStore otherStore = new PartlyFailingStore(memory);
+    ReactiveLocker loser = builder(otherStore).defaults(options).build();
     SignalProbe<String> one = new SignalProbe<>();
     SignalProbe<String> other = new SignalProbe<>();
     store.delayReads(Duration.ofMillis(10));
-    first.runAt(NOON, HOUR, taking(HOUR)).subscribe(one);
-    Job.of(builder(store).build(), "report").runAt(NOON, HOUR, taking(HOUR)).subscribe(other);
+    otherStore.delayReads(Duration.ofMillis(11));
+    Job.of(winner, "report").runAt(NOON, HOUR, taking(HOUR)).subscribe(one);
+    Job.of(loser, "report").runAt(NOON, HOUR, taking(HOUR)).subscribe(other);
 
     advanceTime(ofSeconds(1));
 
@@ -288,6 +309,33 @@ class JobTest extends InVirtualTime {
 
     assertThat(lastRun().outcome()).isEqualTo(Outcome.SUCCEEDED);
     assertThat(status().running()).isFalse();
+  }
+
+  @Test
+  void runThatFinishesWhileItsLockerClosesSucceeds() {
+    SignalProbe<String> running = trigger(first, 0, taking(ofSeconds(2)));
+    SignalProbe<Void> closed = run(locker.close());
+    advanceTime(ofSeconds(1));
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.RUNNING);
+    trigger(Job.of(locker, "other"), 0, Mono.just("done")).error(LockerClosedException.class);
+    advanceTime(ofSeconds(1));
+
+    assertThat(running.value()).isEqualTo("done");
+    assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.SUCCEEDED);
+    assertThat(status().running()).isFalse();
+    run(first.pause()).error(LockerClosedException.class);
+  }
+
+  @Test
+  void runThatOutlastsTheCloseTimeoutIsCancelledAndFreesItsKeys() {
+    trigger(first, 0, Mono.never());
+    SignalProbe<Void> closed = run(locker.close());
+    advanceTime(ofSeconds(6));
+
+    assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.CANCELLED);
+    assertThat(runs(second, 1)).isTrue();
   }
 
   @Test

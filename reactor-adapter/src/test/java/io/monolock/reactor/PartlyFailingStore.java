@@ -77,6 +77,12 @@ final class PartlyFailingStore extends DelegatingLockStore {
     return write(keys, super.release(keys, token, keepFor));
   }
 
+  /** Leaves the store open for the other instances. */
+  @Override
+  public Mono<Void> close() {
+    return Mono.fromRunnable(this::failAll);
+  }
+
   @Override
   public Mono<Holder> inspect(String key) {
     Mono<Holder> reply = Mono.defer(() -> failsReads ? outage() : super.inspect(key));

@@ -332,7 +332,9 @@ public final class LockHandle implements GrantedLock, HoldListener {
   @Override
   public void onLockerClosing(boolean force) {
     if (owningBody == null) {
-      hold.release();
+      if (force || engine.isClosedTo(hold.keys())) {
+        hold.release();
+      }
     } else if (force || !mayFinish(owningBody)) {
       engine.lock().afterUnlock(owningBody::onLockerClosed);
     }

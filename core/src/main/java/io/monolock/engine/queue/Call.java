@@ -258,9 +258,7 @@ final class Call implements Subscription, PartSequence.Caller {
   }
 
   private Optional<Lock> takeHandle() {
-    if (engine.isClosed()) {
-      onLockerClosed();
-    }
+    failIfLockerClosed();
     Hold granted = hold;
     if (granted == null) {
       return Optional.empty();
@@ -331,8 +329,10 @@ final class Call implements Subscription, PartSequence.Caller {
 
   // Failure and cancellation
 
-  void onLockerClosed() {
-    fail(Failures.closed(keys()));
+  void failIfLockerClosed() {
+    if (engine.isClosedTo(keys())) {
+      fail(Failures.closed(keys()));
+    }
   }
 
   /** Ends a pending call, and withdraws its waiter. */

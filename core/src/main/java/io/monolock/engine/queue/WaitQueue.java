@@ -300,7 +300,7 @@ final class WaitQueue implements OverlappingQueue {
     if (granted != null) {
       Place.EarlyGrant early = granted.takeEarlyGrant();
       offer(granted, early.attempt(), early.grant()); // Advances the queue again.
-    } else if (!engine.isClosed()) {
+    } else if (!engine.isClosedTo(keys)) {
       long now = engine.now();
       scheduleAttempts(head, now);
       if (sendDueAttempts(head, now)) {

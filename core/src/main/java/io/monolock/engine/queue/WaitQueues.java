@@ -133,11 +133,11 @@ public final class WaitQueues implements LeaseListener {
     return new Call(this, acquisition, store, emptyIfBusy, handleFactory, subscriber);
   }
 
-  /** Fails all pending calls, oldest first. */
+  /** Fails the pending calls to which the locker is closed, oldest first. */
   public void failPendingCalls() {
     pending.stream()
         .sorted(Comparator.comparingLong(Call::id))
-        .forEach(call -> engine.lock().run(call::onLockerClosed));
+        .forEach(call -> engine.lock().run(call::failIfLockerClosed));
   }
 
   /** Returns the calls that are waiting. */

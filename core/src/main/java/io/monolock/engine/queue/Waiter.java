@@ -118,7 +118,7 @@ final class Waiter implements PartSequence.Request {
    */
   private void enqueue(@Nullable Duration earlierRetryAfter) {
     queued = true;
-    if (engine.isClosed()) {
+    if (engine.isClosedTo(call.keys())) {
       call.fail(Failures.closed(call.keys()));
     } else if (call.isSingleAttempt() && queues.wouldOvertakeWaiter(this)) {
       Duration retryAfter = queues.retryAfter(keys());

@@ -3,7 +3,9 @@ package io.monolock.engine.runtime;
 
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
+import io.monolock.internal.adapter.JobKeys;
 import io.monolock.internal.adapter.LockedRequest;
+import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import java.time.Duration;
@@ -36,6 +38,7 @@ public final class EngineContext {
   private @Nullable RandomGenerator seededRandom;
   private volatile boolean shuttingDown;
   private boolean closed;
+  private boolean closingStore;
 
   /**
    * Creates the context of one locker.
@@ -137,6 +140,19 @@ public final class EngineContext {
   public boolean isClosed() {
     lock.assertHeld();
     return closed;
+  }
+
+  /**
+   * Returns whether the locker is closed to calls for these keys. A job that finishes during the
+   * shutdown must still record its outcome.
+   */
+  public boolean isClosedTo(LockKeys keys) {
+    return isClosed() && (closingStore || !JobKeys.isReserved(keys));
+  }
+
+  /** Closes the locker to all calls. */
+  public void markClosingStore() {
+    closingStore = true;
   }
 
   /** Marks the locker as closed, and returns whether it was open. */

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.internal.adapter;
 
-/** The keys that hold the state of scheduled jobs. Listings and observers leave them out. */
+import io.monolock.store.LockKeys;
+
+/**
+ * The keys that hold the state of scheduled jobs. Listings and observers leave them out, and a
+ * closing locker still serves them.
+ */
 public final class JobKeys {
 
   private static final String SUFFIX = "#monolock-job";
@@ -22,8 +27,8 @@ public final class JobKeys {
     return key.endsWith(SUFFIX);
   }
 
-  /** Returns whether a key is only ever overwritten, by a value that sorts after the last one. */
-  public static boolean isOverwritten(String key) {
-    return key.endsWith(RECORD) || key.endsWith(PAUSE);
+  /** Returns whether these are the keys of a call for a job's state. */
+  public static boolean isReserved(LockKeys keys) {
+    return keys.size() == 1 && isReserved(keys.asList().get(0));
   }
 }

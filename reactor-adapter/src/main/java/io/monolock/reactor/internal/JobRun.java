@@ -47,6 +47,7 @@ public final class JobRun {
   private final JobStore store;
   private final JobTrigger trigger;
   private final Duration waitAtMost;
+  private final boolean failsIfBusy;
   private final Consumer<Skip> onSkip;
   private final RunMarker marker;
   private final RunRecorder recorder;
@@ -60,6 +61,7 @@ public final class JobRun {
    *
    * @param runner the same for all triggers of one scheduler
    * @param options those of the job's lock
+   * @param failsIfBusy whether a busy lock is an error, unless a simultaneous trigger has it
    * @param waitForStore empty for the default
    * @param onRecord receives each record that is read or written
    */
@@ -68,12 +70,14 @@ public final class JobRun {
       JobTrigger trigger,
       String runner,
       LockOptions options,
+      boolean failsIfBusy,
       Optional<Duration> waitForStore,
       Consumer<Skip> onSkip,
       Consumer<JobRecord> onRecord) {
     this.store = store;
     this.trigger = trigger;
     this.waitAtMost = options.waitAtMost();
+    this.failsIfBusy = failsIfBusy;
     this.isFirstWait = waitAtMost.compareTo(FIRST_WAIT) > 0;
     this.marker = new RunMarker(store, options.ttl());
     this.onSkip = onSkip;
@@ -135,7 +139,11 @@ public final class JobRun {
     boolean mayWaitLonger = attempt.isAdmitted && !waitAtMost().equals(waitAtMost);
     isFirstWait = isFirstWait && !mayWaitLonger;
     if (error instanceof LockNotAcquiredException) {
-      return passes(obstacle().onErrorComplete())
+      Mono<Skip> obstacle = obstacle().onErrorComplete();
+      Duration notWaited = FIRST_WAIT.minus(waitAtMost);
+      boolean mayBeEarly = failsIfBusy && notWaited.compareTo(Duration.ZERO) > 0;
+      return passes(
+              mayBeEarly ? obstacle.switchIfEmpty(obstacle.delaySubscription(notWaited)) : obstacle)
           .filter(passes -> !passes || mayWaitLonger)
           .switchIfEmpty(Mono.error(error));
     }
@@ -187,7 +195,7 @@ public final class JobRun {
   /** A retry belongs to its run, so only a later run stops it. */
   private Mono<Skip> obstacle() {
     Mono<Skip> covered = onlyIf(recorder.isCovered(), Skip.ALREADY_RUN);
-    Mono<Skip> paused = store.pause().flatMapMany(rest -> renewPause()).singleOrEmpty();
+    Mono<Skip> paused = store.pause().flatMapMany(this::renewPause).singleOrEmpty();
     // Taking the marker decides in the end, so this read may fail.
     Mono<Skip> running =
         store
@@ -207,13 +215,14 @@ public final class JobRun {
   }
 
   /** A pause that lasts barely a period is renewed between the triggers too. */
-  private Mono<Skip> renewPause() {
+  private Mono<Skip> renewPause(Optional<Duration> rest) {
     if (store.longest().compareTo(trigger.period().multipliedBy(2)) < 0) {
       Mono.delay(trigger.period().dividedBy(2))
-          .then(store.renewPause())
+          .then(store.pause())
+          .flatMapMany(store::renewPause)
           .subscribe(null, none -> {});
     }
-    return store.renewPause().thenReturn(Skip.PAUSED);
+    return store.renewPause(rest).thenReturn(Skip.PAUSED);
   }
 
   private static boolean isOutage(Throwable error) {

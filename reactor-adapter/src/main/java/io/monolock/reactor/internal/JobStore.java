@@ -116,8 +116,8 @@ public final class JobStore {
   }
 
   /** Renews a pause until further notice. A write could bring it back just after its end. */
-  Mono<Void> renewPause() {
-    return pause()
+  Mono<Void> renewPause(Optional<Duration> rest) {
+    return Mono.just(rest)
         .filter(Optional::isEmpty)
         .flatMapMany(
             any -> locker.attach(List.of(pauseKey), OWNER, options(longest).holdAtLeast(longest)))

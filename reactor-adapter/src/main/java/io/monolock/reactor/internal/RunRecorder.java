@@ -30,7 +30,6 @@ final class RunRecorder {
   private static final Duration REPEAT_PAUSE = Duration.ofMillis(250);
   private static final int LONGEST_INSTANCE = 256;
 
-  private final String id;
   private final RunMarker marker;
   private final JobStore store;
   private final JobTrigger trigger;
@@ -52,7 +51,6 @@ final class RunRecorder {
       String runner,
       RunMarker marker,
       Consumer<JobRecord> onRecord) {
-    this.id = marker.id;
     this.marker = marker;
     this.store = store;
     this.trigger = trigger;
@@ -83,7 +81,7 @@ final class RunRecorder {
 
   private synchronized boolean isLater(JobRecord stored) {
     return !stored.run().isEmpty()
-        && !stored.run().equals(id)
+        && !stored.run().equals(marker.id)
         && !stored.run().equals(previous.run());
   }
 
@@ -96,7 +94,7 @@ final class RunRecorder {
       record =
           previous
               .next(trigger)
-              .with("run", id)
+              .with("run", marker.id)
               .with("runner", runner)
               .with(
                   "instance", instance.substring(0, Math.min(instance.length(), LONGEST_INSTANCE)))

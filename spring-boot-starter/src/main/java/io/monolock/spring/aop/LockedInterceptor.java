@@ -171,9 +171,9 @@ final class LockedInterceptor implements MethodInterceptor {
         Optional.of(call.options().waitForStore())
             .filter(time -> !time.isZero() || method.settings().sets("waitForStore"));
     return job.run(
-        call.locker(),
         call.keys(),
         call.options(),
+        !method.mayBeSkipped(),
         waitForStore,
         skip -> reportSkip(method, skip.name(), skip == JobRun.Skip.PAUSED));
   }

@@ -2,9 +2,7 @@
 package io.monolock.spring.jobs;
 
 import io.monolock.LockOptions;
-import io.monolock.ReactiveLocker;
 import io.monolock.reactor.internal.JobRun;
-import io.monolock.reactor.internal.JobStore;
 import io.monolock.reactor.internal.JobTrigger;
 import java.lang.reflect.Method;
 import java.time.Duration;
@@ -85,9 +83,9 @@ public final class JobCall {
 
   /** Returns the run, which the first attempt creates. */
   public synchronized JobRun run(
-      ReactiveLocker locker,
       Collection<String> keys,
       LockOptions options,
+      boolean failsIfBusy,
       Optional<Duration> waitForStore,
       Consumer<JobRun.Skip> onSkip) {
     if (run == null) {
@@ -95,10 +93,11 @@ public final class JobCall {
       Duration delay = at.delay().plusNanos(System.nanoTime() - fired.nanoTime);
       run =
           new JobRun(
-              new JobStore(locker, keys, job.name()),
+              job.store(keys),
               new JobTrigger(at.kind(), at.scheduledAt(), at.period(), delay),
               job.runner,
               options,
+              failsIfBusy,
               waitForStore,
               onSkip,
               job::onRecord);

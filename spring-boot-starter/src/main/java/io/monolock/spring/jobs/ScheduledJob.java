@@ -34,6 +34,9 @@ public final class ScheduledJob {
   private final Set<String> schedules = new CopyOnWriteArraySet<>();
   private final Instant createdAt = Instant.now();
   private volatile @Nullable Instant lastSuccess;
+  private volatile @Nullable KeyedStore latest;
+
+  private record KeyedStore(List<String> keys, JobStore store) {}
 
   ScheduledJob(String beanName, Object bean, Method method, Set<String> taskNames, JobLock lock) {
     this.bean = bean;
@@ -74,6 +77,17 @@ public final class ScheduledJob {
     return Job.of(locker, keys(), name, LockOptions.of(Duration.ofMillis(10)));
   }
 
+  /** Keys can change between triggers, but seldom do, and a store is slow to create. */
+  JobStore store(Collection<String> keys) {
+    KeyedStore known = latest;
+    List<String> current = List.copyOf(keys);
+    if (known == null || !known.keys.equals(current)) {
+      known = new KeyedStore(current, new JobStore(lock.locker(), current, name));
+      latest = known;
+    }
+    return known.store;
+  }
+
   /** Returns the latest known success. Before the first known run, that is this bean's creation. */
   Instant lastSuccess() {
     return Objects.requireNonNullElse(lastSuccess, createdAt);
@@ -81,8 +95,7 @@ public final class ScheduledJob {
 
   /** Saves waiting for the first trigger, which reads the record again if this fails. */
   public void readLastSuccess() {
-    Mono.defer(() -> new JobStore(lock.locker(), keys(), name).record())
-        .subscribe(this::onRecord, unknown -> {});
+    Mono.defer(() -> store(keys()).record()).subscribe(this::onRecord, unknown -> {});
   }
 
   /** A job that has only failed counts from the epoch, so that a restart does not hide it. */

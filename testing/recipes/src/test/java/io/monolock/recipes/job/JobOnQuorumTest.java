@@ -94,6 +94,16 @@ class JobOnQuorumTest {
   }
 
   @Test
+  void pauseThatReachedOnlyOneMemberHasNoEffect() {
+    jobs.subList(0, 4).forEach(job -> job.resume().block());
+    ReactiveLocker member = ReactiveLocker.create(RedisLockStore.create(servers.get(0).uri()));
+    IntStream.range(0, 8).forEach(number -> Job.of(member, "report:" + number).pause().block());
+    member.close().block();
+
+    assertThat(jobs).allMatch(job -> runs(job, 0) && runs(job, 1));
+  }
+
+  @Test
   void resumptionHolds() {
     jobs.forEach(job -> job.pause().block());
 
