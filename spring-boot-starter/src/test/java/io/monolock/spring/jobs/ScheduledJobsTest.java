@@ -162,6 +162,33 @@ class ScheduledJobsTest {
     }
   }
 
+  static class OfRegion {
+    @Autowired Events events;
+
+    @Scheduled(cron = HOURLY)
+    @Locked(key = "#{@region.toString()}")
+    public void report() {
+      events.ran("run");
+    }
+  }
+
+  @Test
+  void recordFollowsAKeyThatChanges() {
+    StringBuffer region = new StringBuffer("eu");
+    Instance instance =
+        fleet.start(
+            OfRegion.class,
+            "2030-01-01T11:59:00Z",
+            context -> context.registerBean("region", StringBuffer.class, () -> region));
+    fleet.fire(instance, "report");
+    region.append("-west");
+
+    fleet.fire(instance, "report");
+
+    assertThat(instance.status("report").lastRun().map(run -> run.scheduledAt().toString()))
+        .contains("2030-01-01T13:00:00Z");
+  }
+
   @Test
   void skewedClocksAndLateTriggersRepeatNoRun() {
     Instance ahead = fleet.start(Kinds.class);
