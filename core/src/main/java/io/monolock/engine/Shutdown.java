@@ -22,7 +22,7 @@ import reactor.core.publisher.Sinks;
  *
  * <ol>
  *   <li>Fail the waiters, abort the scopes and release all other locks. Bodies that would survive a
- *       cancellation may continue until the close timeout.
+ *       cancellation may continue until the close timeout, and a job may record its run until then.
  *   <li>Abort those bodies too, and wait briefly for the last releases. The keys of work that
  *       cannot be stopped are left to expire.
  *   <li>Close the store and stop the timers.
@@ -127,7 +127,13 @@ final class Shutdown {
             this::finish);
   }
 
+  private void refuseAllCalls() {
+    engine.lock().run(engine::markClosedToAll);
+    queues.failPendingCalls();
+  }
+
   private Mono<Void> abortRemainingBodies() {
+    refuseAllCalls();
     leases.closeAll(true);
     return settled
         .asMono()
@@ -142,8 +148,7 @@ final class Shutdown {
         Mono.create(
             sink -> {
               try {
-                engine.lock().run(engine::markClosingStore);
-                queues.failPendingCalls();
+                refuseAllCalls();
                 closingStore.tryEmitEmpty();
                 engine.store().close().subscribe(null, sink::error, sink::success);
               } catch (Throwable e) {

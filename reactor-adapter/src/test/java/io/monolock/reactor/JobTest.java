@@ -315,26 +315,37 @@ class JobTest extends InVirtualTime {
   void runThatFinishesWhileItsLockerClosesSucceeds() {
     SignalProbe<String> running = trigger(first, 0, taking(ofSeconds(2)));
     SignalProbe<Void> closed = run(locker.close());
-    advanceTime(ofSeconds(1));
-    assertThat(lastRun().outcome()).isEqualTo(Outcome.RUNNING);
-    trigger(Job.of(locker, "other"), 0, Mono.just("done")).error(LockerClosedException.class);
-    advanceTime(ofSeconds(1));
+    advanceTime(ofSeconds(2));
 
     assertThat(running.value()).isEqualTo("done");
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
     assertThat(lastRun().outcome()).isEqualTo(Outcome.SUCCEEDED);
     assertThat(status().running()).isFalse();
-    run(first.pause()).error(LockerClosedException.class);
+    run(locker.inspect(RECORD)).error(LockerClosedException.class);
   }
 
   @Test
-  void runThatOutlastsTheCloseTimeoutIsCancelledAndFreesItsKeys() {
+  void closingLockerStartsNoRunAndLeavesItsOccurrence() {
+    store.delayReads(Duration.ofMillis(100));
+    SignalProbe<String> late = trigger(first, 0, Mono.just("done"));
+    advanceTime(Duration.ofMillis(150));
+    assertThat(isFree("report")).isFalse();
+    run(locker.close());
+    advanceTime(ofSeconds(1));
+
+    late.error(LockerClosedException.class);
+    assertThat(runs(second, 0)).isTrue();
+  }
+
+  @Test
+  void runThatOutlastsTheCloseTimeoutIsAbandonedAndFreesItsKeys() {
     trigger(first, 0, Mono.never());
+    store.delayReads(Duration.ofMillis(1_500));
     SignalProbe<Void> closed = run(locker.close());
     advanceTime(ofSeconds(6));
 
     assertThat(closed.end).isEqualTo(SignalType.ON_COMPLETE);
-    assertThat(lastRun().outcome()).isEqualTo(Outcome.CANCELLED);
+    assertThat(lastRun().outcome()).isEqualTo(Outcome.ABANDONED);
     assertThat(runs(second, 1)).isTrue();
   }
 

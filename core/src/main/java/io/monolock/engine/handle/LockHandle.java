@@ -332,9 +332,7 @@ public final class LockHandle implements GrantedLock, HoldListener {
   @Override
   public void onLockerClosing(boolean force) {
     if (owningBody == null) {
-      if (force || engine.isClosedTo(hold.keys())) {
-        hold.release();
-      }
+      hold.release();
     } else if (force || !mayFinish(owningBody)) {
       engine.lock().afterUnlock(owningBody::onLockerClosed);
     }

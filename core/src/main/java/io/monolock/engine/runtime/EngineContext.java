@@ -38,7 +38,7 @@ public final class EngineContext {
   private @Nullable RandomGenerator seededRandom;
   private volatile boolean shuttingDown;
   private boolean closed;
-  private boolean closingStore;
+  private boolean closedToAll;
 
   /**
    * Creates the context of one locker.
@@ -147,12 +147,12 @@ public final class EngineContext {
    * shutdown must still record its outcome.
    */
   public boolean isClosedTo(LockKeys keys) {
-    return isClosed() && (closingStore || !JobKeys.isReserved(keys));
+    return isClosed() && (closedToAll || !JobKeys.isRecord(keys));
   }
 
   /** Closes the locker to all calls. */
-  public void markClosingStore() {
-    closingStore = true;
+  public void markClosedToAll() {
+    closedToAll = true;
   }
 
   /** Marks the locker as closed, and returns whether it was open. */

@@ -105,7 +105,9 @@ public final class ObserverDispatcher {
   }
 
   private void add(long id, LockKeys keys, Consumer<LockObserver> event) {
-    if (observer != null && !skippedAcquisitions.contains(id) && !JobKeys.isReserved(keys)) {
+    if (observer != null
+        && !skippedAcquisitions.contains(id)
+        && !(keys.size() == 1 && JobKeys.isReserved(keys.asList().get(0)))) {
       backlog.incrementAndGet();
       events.add(event);
       lock.afterUnlock(this::scheduleDelivery);

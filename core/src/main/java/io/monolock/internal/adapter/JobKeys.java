@@ -3,10 +3,7 @@ package io.monolock.internal.adapter;
 
 import io.monolock.store.LockKeys;
 
-/**
- * The keys that hold the state of scheduled jobs. Listings and observers leave them out, and a
- * closing locker still serves them.
- */
+/** The keys that hold the state of scheduled jobs. Listings and observers leave them out. */
 public final class JobKeys {
 
   private static final String SUFFIX = "#monolock-job";
@@ -27,8 +24,8 @@ public final class JobKeys {
     return key.endsWith(SUFFIX);
   }
 
-  /** Returns whether these are the keys of a call for a job's state. */
-  public static boolean isReserved(LockKeys keys) {
-    return keys.size() == 1 && isReserved(keys.asList().get(0));
+  /** Returns whether a call is for the record of a job's latest run. */
+  public static boolean isRecord(LockKeys keys) {
+    return keys.size() == 1 && keys.asList().get(0).endsWith(RECORD);
   }
 }
