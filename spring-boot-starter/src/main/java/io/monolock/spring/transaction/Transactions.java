@@ -259,27 +259,29 @@ public final class Transactions implements BlockingLocker.ScopeInterceptor {
 
   /**
    * A thread that releases a lock itself has waited for it in some way, such as through a future.
-   * The lock was taken in the transaction in which that thread subscribed, or else in its current
-   * one if that was running at the grant.
+   * The lock was taken in the transaction in which that thread subscribed, and in its current one
+   * if that was running at the grant.
    */
   private void watchRelease(Lock lock, Thread subscriber, @Nullable TransactionLocks subscribedIn) {
     long grantedAt = System.nanoTime();
     if (lock instanceof GrantedLock granted) {
       granted.onReleaseCall(
           () -> {
-            boolean isKnown =
-                subscribedIn != null
-                    && !subscribedIn.isCompleted()
-                    && Thread.currentThread().equals(subscriber);
-            if ((isKnown || BeginTimes.beganBefore(grantedAt))
-                && AwaitedSubscriptions.isOwnCall()) {
-              TransactionLocks joined =
-                  isKnown ? subscribedIn : BlockingSynchronization.ofThread(warnings).current();
-              if (joined != null && !joined.isReadOnly()) {
-                watch(lock, null, joined);
-              }
+            boolean isSubscriber =
+                subscribedIn != null && Thread.currentThread().equals(subscriber);
+            boolean wasRunning = BeginTimes.beganBefore(grantedAt);
+            if ((isSubscriber || wasRunning) && AwaitedSubscriptions.isOwnCall()) {
+              watchIfWritable(lock, isSubscriber ? subscribedIn : null);
+              watchIfWritable(
+                  lock, wasRunning ? BlockingSynchronization.ofThread(warnings).current() : null);
             }
           });
+    }
+  }
+
+  private void watchIfWritable(Lock lock, @Nullable TransactionLocks transaction) {
+    if (transaction != null && !transaction.isReadOnly()) {
+      watch(lock, null, transaction);
     }
   }
 

@@ -296,6 +296,23 @@ class DirectLockTest extends JdbcTransactionFixture {
   }
 
   @Test
+  void lockFromAFutureAlsoCountsInAnInnerTransactionThatSawItsGrant() {
+    Lock holder = locker.acquire("a").block();
+
+    service.inReadOnlyTransaction(
+        () -> {
+          CompletableFuture<Lock> next = locker.acquire("a").toFuture();
+          Runnable inner =
+              () -> {
+                holder.release().block();
+                next.join().release().block();
+              };
+          assertThatThrownBy(() -> service.inNewTransaction(inner))
+              .hasMessageContaining("inNewTransaction cannot commit");
+        });
+  }
+
+  @Test
   void detachedSubscriptionThatRunsOnTheCallingThreadCommits() {
     startInVirtualTime();
     List<Boolean> released = new ArrayList<>();
