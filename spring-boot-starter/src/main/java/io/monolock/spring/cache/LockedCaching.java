@@ -8,9 +8,7 @@ import io.monolock.blocking.BlockingLocker;
 import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.spring.Locked;
 import java.lang.reflect.Method;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.HashSet;
+import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,12 +16,12 @@ import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.PointcutAdvisor;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.framework.AopInfrastructureBean;
 import org.springframework.aop.framework.AopProxyUtils;
-import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.BeanFactoryAware;
@@ -56,11 +54,14 @@ final class LockedCaching
   private final Map<Class<?>, Set<Method>> lockedMethods = new ConcurrentHashMap<>();
   private volatile boolean isFound;
   private volatile boolean hasRedisCache;
+  private volatile int searchedSize;
   private @Nullable ConfigurableListableBeanFactory beans;
+  private @Nullable BeanGraph graph;
 
   @Override
   public void setBeanFactory(BeanFactory factory) {
     beans = (ConfigurableListableBeanFactory) factory;
+    graph = new BeanGraph(beans);
   }
 
   void onRedisCache() {
@@ -68,30 +69,20 @@ final class LockedCaching
   }
 
   boolean waitsForWrites() {
-    if (hasRedisCache && !isFound && !locking.isEmpty() && lockingBeanDependsOnCache()) {
-      isFound = true;
+    if (hasRedisCache && !isFound) {
+      searchNewBeans(requireNonNull(graph));
     }
     return isFound && hasRedisCache;
   }
 
-  /** Spring registers a lazy dependency at its first use and tells nobody, so this is repeated. */
-  private boolean lockingBeanDependsOnCache() {
-    Set<String> seen = new HashSet<>(caching);
-    Deque<String> open = new ArrayDeque<>(seen);
-    while (!open.isEmpty()) {
-      String name = open.pop();
-      String injectedAs =
-          ScopedProxyUtils.isScopedTarget(name) ? ScopedProxyUtils.getOriginalBeanName(name) : name;
-      for (String dependent : requireNonNull(beans).getDependentBeans(injectedAs)) {
-        if (locking.contains(dependent)) {
-          return true;
-        }
-        if (!lockers.contains(dependent) && seen.add(dependent)) {
-          open.push(dependent);
-        }
+  private void searchNewBeans(BeanGraph known) {
+    int size = known.size();
+    if (size != searchedSize) {
+      if (!Collections.disjoint(known.dependenciesOf(locking, lockers), caching)) {
+        isFound = true;
       }
+      searchedSize = size;
     }
-    return false;
   }
 
   /** Makes an asynchronous result end on a thread that may wait for a write. */
@@ -101,11 +92,18 @@ final class LockedCaching
 
   @Override
   public Object getEarlyBeanReference(Object bean, String name) {
-    return postProcessAfterInitialization(bean, name);
+    classify(bean, name);
+    return bean;
   }
 
   @Override
   public Object postProcessAfterInitialization(Object bean, String name) {
+    requireNonNull(graph).add(name, classify(bean, name));
+    return bean;
+  }
+
+  /** Notes whether a bean locks or caches, and returns its class. */
+  private Class<?> classify(Object bean, String name) {
     Class<?> type = ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(bean));
     if (bean instanceof ReactiveLocker
         || bean instanceof BlockingLocker
@@ -129,7 +127,7 @@ final class LockedCaching
         }
       }
     }
-    return bean;
+    return type;
   }
 
   private void onCachingProxy(Advised proxy, PointcutAdvisor cache, Class<?> type) {
@@ -161,13 +159,18 @@ final class LockedCaching
     @Override
     public @Nullable Object invoke(MethodInvocation call) throws Throwable {
       Object result = call.proceed();
-      if (result instanceof Mono<?> mono) {
+      Class<?> declared = call.getMethod().getReturnType();
+      if (!caching.hasRedisCache) {
+        return result;
+      }
+      if (result instanceof Mono<?> mono && declared.isAssignableFrom(Mono.class)) {
         return Mono.deferContextual(subscriber -> (Mono<?>) forSubscriber(mono, subscriber));
       }
-      if (result instanceof Flux<?> flux) {
+      if (result instanceof Flux<?> flux && declared.isAssignableFrom(Flux.class)) {
         return Flux.deferContextual(subscriber -> (Flux<?>) forSubscriber(flux, subscriber));
       }
-      return caching.offEventLoop(result);
+      // A subclass of Mono or Flux cannot be wrapped.
+      return result instanceof Publisher ? result : caching.offEventLoop(result);
     }
 
     private Object forSubscriber(Object result, ContextView subscriber) {

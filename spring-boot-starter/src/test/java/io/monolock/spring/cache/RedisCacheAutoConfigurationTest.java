@@ -57,6 +57,7 @@ import org.springframework.data.redis.connection.ReactiveRedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.test.util.AopTestUtils;
+import reactor.core.publisher.ConnectableFlux;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
@@ -321,7 +322,14 @@ class RedisCacheAutoConfigurationTest {
   }
 
   @ParameterizedTest
-  @ValueSource(classes = {LockedCaller.class, DirectCaller.class})
+  @ValueSource(
+      classes = {
+        LockedCaller.class,
+        DirectCaller.class,
+        LazyField.class,
+        LazyArgument.class,
+        LazySetter.class
+      })
   void cacheThatLockedCodeReachesThroughOtherBeansCounts(Class<?> caller) {
     runner
         .withUserConfiguration(caller, Catalog.class, Unrelated.class)
@@ -330,25 +338,27 @@ class RedisCacheAutoConfigurationTest {
                 assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false));
   }
 
-  static class LazyCaller {
+  static class LazyField {
     @Autowired @Lazy Catalog catalog;
 
     @Locked(key = "price")
-    Mono<String> reprice() {
-      return Mono.fromCallable(catalog::toString);
-    }
+    void reprice() {}
   }
 
-  @Test
-  void lazyDependencyCountsOnceItIsUsed() {
-    runner
-        .withUserConfiguration(LazyCaller.class, Catalog.class, Unrelated.class)
-        .run(
-            context -> {
-              context.getBean(LazyCaller.class).reprice().block();
+  static class LazyArgument {
+    LazyArgument(@Lazy Catalog catalog) {}
 
-              assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
-            });
+    @Locked(key = "price")
+    void reprice() {}
+  }
+
+  static class LazySetter {
+    @Autowired
+    @Lazy
+    void setCatalog(Catalog catalog) {}
+
+    @Locked(key = "price")
+    void reprice() {}
   }
 
   @Scope(scopeName = "prototype", proxyMode = ScopedProxyMode.TARGET_CLASS)
@@ -362,6 +372,8 @@ class RedisCacheAutoConfigurationTest {
         .withUserConfiguration(LockedCaller.class, ScopedCatalog.class, Unrelated.class)
         .run(
             context -> {
+              assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true);
+
               context.getBean(ScopedCatalog.class).load();
 
               assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
@@ -400,6 +412,21 @@ class RedisCacheAutoConfigurationTest {
     Flux<String> flux() {
       return Flux.just("100");
     }
+
+    @CacheEvict(cacheNames = "price", key = "'42'", beforeInvocation = true)
+    ConnectableFlux<String> shared() {
+      return Flux.just("100").publish();
+    }
+  }
+
+  @Test
+  void resultKeepsItsDeclaredSubclass() {
+    runner
+        .withUserConfiguration(Stock.class, Prices.class)
+        .run(
+            context ->
+                assertThat(context.getBean(Stock.class).shared().autoConnect().blockLast())
+                    .isEqualTo("100"));
   }
 
   @ParameterizedTest
