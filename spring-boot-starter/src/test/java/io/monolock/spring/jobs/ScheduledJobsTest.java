@@ -166,7 +166,7 @@ class ScheduledJobsTest {
     @Autowired Events events;
 
     @Scheduled(cron = HOURLY)
-    @Locked(key = "#{@region.toString()}")
+    @Locked(keys = "@region.toString()")
     public void report() {
       events.ran("run");
     }
