@@ -30,6 +30,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import org.aspectj.lang.annotation.AfterReturning;
 import org.aspectj.lang.annotation.Aspect;
 import org.junit.jupiter.api.AutoClose;
@@ -166,7 +167,7 @@ class ScheduledJobsTest {
     @Autowired Events events;
 
     @Scheduled(cron = HOURLY)
-    @Locked(keys = "@region.toString()")
+    @Locked(keys = "@region.get()")
     public void report() {
       events.ran("run");
     }
@@ -174,14 +175,14 @@ class ScheduledJobsTest {
 
   @Test
   void recordFollowsAKeyThatChanges() {
-    StringBuffer region = new StringBuffer("eu");
+    var region = new AtomicReference<>("eu");
     Instance instance =
         fleet.start(
             OfRegion.class,
             "2030-01-01T11:59:00Z",
-            context -> context.registerBean("region", StringBuffer.class, () -> region));
+            context -> context.registerBean("region", AtomicReference.class, () -> region));
     fleet.fire(instance, "report");
-    region.append("-west");
+    region.set("us");
 
     fleet.fire(instance, "report");
 
