@@ -2,6 +2,7 @@
 package io.monolock.spring.cache;
 
 import java.lang.reflect.Executable;
+import java.lang.reflect.Parameter;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
@@ -13,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.util.ReflectionUtils;
 
@@ -33,7 +35,7 @@ final class BeanGraph {
     }
   }
 
-  /** Returns the number of beans, which grows with each change. */
+  /** Returns the number of beans, which only grows. */
   int size() {
     return types.size();
   }
@@ -80,14 +82,18 @@ final class BeanGraph {
               Stream.of(type.getDeclaredConstructors()),
               Stream.of(ReflectionUtils.getAllDeclaredMethods(type)))
           .flatMap(executable -> Stream.of(executable.getParameters()))
-          .filter(
-              parameter ->
-                  parameter.isAnnotationPresent(Lazy.class)
-                      || parameter.getDeclaringExecutable().isAnnotationPresent(Lazy.class))
+          .filter(BeanGraph::isLazy)
           .forEach(parameter -> found.add(parameter.getType()));
     } catch (IllegalStateException | LinkageError e) {
       // The class refers to missing classes, so Spring cannot inject into it either.
     }
     return found;
+  }
+
+  /** On a factory method, the annotation delays the bean and not its arguments. */
+  private static boolean isLazy(Parameter parameter) {
+    Executable owner = parameter.getDeclaringExecutable();
+    return parameter.isAnnotationPresent(Lazy.class)
+        || (owner.isAnnotationPresent(Lazy.class) && !owner.isAnnotationPresent(Bean.class));
   }
 }

@@ -76,7 +76,8 @@ final class LockedCaching
   }
 
   private void searchNewBeans(BeanGraph known) {
-    int size = known.size();
+    // A bean without a definition of its own is only in the sets.
+    int size = known.size() + locking.size() + caching.size();
     if (size != searchedSize) {
       if (!Collections.disjoint(known.dependenciesOf(locking, lockers), caching)) {
         isFound = true;

@@ -380,6 +380,40 @@ class RedisCacheAutoConfigurationTest {
             });
   }
 
+  @Test
+  void beanWithoutADefinitionCountsOnceItIsCreated() {
+    runner.run(
+        context -> {
+          assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true);
+
+          context.getAutowireCapableBeanFactory().createBean(DirectCaller.class);
+
+          assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, false);
+        });
+  }
+
+  static class WithLazyBean {
+    @Bean
+    Unrelated prices() {
+      return new Unrelated();
+    }
+
+    @Bean
+    @Lazy
+    String report(CacheManager caches) {
+      return caches.toString();
+    }
+  }
+
+  @Test
+  void lazyBeanOfTheSameConfigurationIsNoDependency() {
+    runner
+        .withUserConfiguration(WithLazyBean.class)
+        .run(
+            context ->
+                assertThat(writerOf(context)).hasFieldOrPropertyWithValue(ASYNCHRONOUS, true));
+  }
+
   static class CircularCatalog {
     @Autowired CircularCaller caller;
     @Autowired CacheManager caches;
