@@ -33,6 +33,7 @@ import reactor.core.Disposable;
 import reactor.core.Disposables;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Sinks;
+import reactor.util.retry.Retry;
 
 /** Redis is down for a limited time. */
 @Tag("thorough")
@@ -99,8 +100,14 @@ class OutageTest extends LockerUnderFault {
     sleep(OUTAGE);
     server.restart();
 
-    Duration extended =
-        timed(() -> toExtend.forEach(lock -> lock.extend(Duration.ofSeconds(40)).block(LIMIT)));
+    // The first call can join a connection attempt that was refused just before the restart.
+    Retry afterRefusal =
+        Retry.max(1)
+            .filter(
+                e -> e instanceof LockStoreException down && down.reason() == Reason.UNAVAILABLE);
+    Flux<Void> extensions =
+        Flux.fromIterable(toExtend).concatMap(lock -> lock.extend(Duration.ofSeconds(40)));
+    Duration extended = timed(() -> extensions.retryWhen(afterRefusal).blockLast(LIMIT));
     assertThat(extended).isLessThan(Duration.ofSeconds(5));
     await()
         .atMost(LIMIT)
