@@ -2,6 +2,7 @@
 package io.monolock.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.monolock.Lock;
 import io.monolock.LockOptions;
@@ -83,6 +84,9 @@ class SentinelMemberTest extends QuorumTestBase {
     sentinels.awaitNewMaster(former);
     assertThat(get(two.acquire("another", ONCE).flatMap(Lock::release))).isTrue();
     assertThat(get(held.release())).isTrue();
+    // A release returns with a majority, which may include the member that cannot vote yet.
+    await().until(() -> server(1).commandAsLong("EXISTS", "nightly") == 0);
+    await().until(() -> server(2).commandAsLong("EXISTS", "nightly") == 0);
     assertThat(get(two.acquire("nightly", ONCE).flatMap(Lock::release))).isTrue();
   }
 }
