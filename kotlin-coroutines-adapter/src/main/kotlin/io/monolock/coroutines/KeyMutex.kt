@@ -4,6 +4,7 @@ package io.monolock.coroutines
 import io.monolock.Lock
 import io.monolock.LockOptions
 import io.monolock.ReactiveLocker
+import io.monolock.store.LockKeys
 import kotlinx.coroutines.CoroutineScope
 
 /**
@@ -41,5 +42,5 @@ public class KeyMutex internal constructor(
         awaitLock(options)
       }?.let { locker.runAndRelease(it, options, block) }
 
-  override fun toString(): String = "KeyMutex($keys)"
+  override fun toString(): String = "KeyMutex(${LockKeys.shown(keys)})"
 }

@@ -9,6 +9,7 @@ import io.monolock.ReactiveLocker
 import io.monolock.reactor.ManualScope
 import io.monolock.reactor.internal.CoroutineTracker
 import io.monolock.reactor.internal.UnjoinedWork
+import io.monolock.store.LockKeys
 import kotlinx.coroutines.CancellationException
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.Job
@@ -115,7 +116,8 @@ internal class LockScope(
 
   private fun cancelOnAbort(block: Job) {
     aborted.invokeOnCompletion {
-      block.cancel(CancellationException("The lock on $keys was lost or its locker was closed"))
+      val shown = LockKeys.shown(keys)
+      block.cancel(CancellationException("The lock on $shown was lost or its locker was closed"))
     }
   }
 

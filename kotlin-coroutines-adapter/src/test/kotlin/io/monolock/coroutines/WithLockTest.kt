@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.coroutines
 
+import io.monolock.LockLostException
 import io.monolock.LockNotAcquiredException
 import io.monolock.LockStoreException
 import io.monolock.LockerClosedException
@@ -8,6 +9,7 @@ import io.monolock.ReactiveLocker
 import io.monolock.store.StoreFailure
 import io.monolock.store.StoreProblem
 import kotlinx.coroutines.delay
+import kotlinx.coroutines.job
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import org.assertj.core.api.Assertions.assertThat
@@ -180,6 +182,27 @@ class WithLockTest {
       }
 
       assertThat(coroutineContext[HeldLock]).isNull()
+    }
+
+  @Test
+  fun cancellationMessageAndMutexShowKeysOnOneShortLine() =
+    runLockTest { env ->
+      val key = "a\nb" + "x".repeat(10_000)
+      var message: String? = null
+
+      assertFailsWith<LockLostException> {
+        env.locker.withLock(key, TTL) {
+          coroutineContext.job.invokeOnCompletion { message = it?.message }
+          env.locker.reactive
+            .forceRelease(key)
+            .awaitSingleOrNull()
+          delay(1.hours)
+        }
+      }
+
+      assertThat(listOf(message, env.locker.mutex(key, TTL).toString())).allSatisfy {
+        assertThat(it).contains("a\\nb").hasSizeLessThan(400)
+      }
     }
 
   @Test
