@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Finds callers that were overtaken on keys for which all callers wait in FIFO order.
@@ -84,13 +85,17 @@ final class FifoCheck {
   }
 
   private boolean hadSlowCommand(HandleHeld waiter) {
-    long from = began.getOrDefault(waiter.call(), 0L);
+    return slowCommandsBefore(waiter, began.getOrDefault(waiter.call(), 0L)).findAny().isPresent();
+  }
+
+  /** Returns the slow commands of a holder's client between a time and its grant. */
+  private Stream<CommandWasSlow> slowCommandsBefore(HandleHeld holder, long since) {
     return slow.stream()
-        .anyMatch(
+        .filter(
             event ->
-                event.client().equals(waiter.client())
-                    && event.sent() < waiter.at()
-                    && event.at() > from);
+                event.client().equals(holder.client())
+                    && event.sent() < holder.at()
+                    && event.at() > since);
   }
 
   private void check(HandleHeld waiter, List<HandleHeld> before, List<Violation> found) {
@@ -131,7 +136,18 @@ final class FifoCheck {
                 isAheadLocally(abandoned, holder)
                     && began.getOrDefault(abandoned.call(), 0L) <= beganBy
                     && queuesFor(abandoned, holder.keys())
-                    && Math.abs(holder.sent() - abandoned.at()) <= ROUND_TRIP_NANOS);
+                    && abandoned.at() - holder.sent() <= ROUND_TRIP_NANOS
+                    && holder.sent() - abandoned.at()
+                        <= ROUND_TRIP_NANOS + 2 * longestAttempt(holder, abandoned.at()));
+  }
+
+  /** A turn can be inherited for two attempts, which take longer on a busy machine. */
+  private long longestAttempt(HandleHeld holder, long since) {
+    // A longer command is recorded as slow, unless it was parked.
+    long granted = Math.min(holder.at() - holder.sent(), ROUND_TRIP_NANOS);
+    return slowCommandsBefore(holder, since)
+        .mapToLong(event -> event.at() - event.sent())
+        .reduce(granted, Math::max);
   }
 
   private boolean queuesFor(CallEvent call, List<String> keys) {

@@ -195,6 +195,19 @@ class CheckerTest {
   }
 
   @Test
+  void slowCommandOfItsOwnClientLetsALatecomerInheritForLonger() {
+    History history = History.of(overtaking("2-1", 2 * ROUND_TRIP));
+    history.add(new CallBegan(0, "2-0", "SCOPE of [a]"));
+    history.add(new CallEnded(ROUND_TRIP, "2-0", "LockNotAcquiredException"));
+    history.add(new CommandWasSlow(3 * ROUND_TRIP, "3-command", ROUND_TRIP));
+    assertThat(rules(checkPartial(history))).containsExactly(Checker.FIFO);
+
+    history.add(new CommandWasSlow(3 * ROUND_TRIP, "2-command", ROUND_TRIP));
+
+    assertThat(checkPartial(history)).isEmpty();
+  }
+
+  @Test
   void latecomerInheritsPositionFromCallerThatNamedKeysInAnotherOrder() {
     long sent = 3 * ROUND_TRIP;
     HandleHeld latecomer =
