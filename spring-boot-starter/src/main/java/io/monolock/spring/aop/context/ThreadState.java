@@ -2,6 +2,8 @@
 package io.monolock.spring.aop.context;
 
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -37,9 +39,9 @@ public final class ThreadState {
     void close();
   }
 
-  private record Entry<T>(ThreadSlot<T> slot, @Nullable T value) {
+  private record Entry<T>(Object key, ThreadSlot<T> slot, @Nullable T value) {
     static <T> Entry<T> read(Object key, ThreadSlot<T> slot, ContextView overrides) {
-      return new Entry<>(slot, overrides.hasKey(key) ? overrides.<T>get(key) : slot.get());
+      return new Entry<>(key, slot, overrides.hasKey(key) ? overrides.<T>get(key) : slot.get());
     }
 
     Runnable bind() {
@@ -47,16 +49,17 @@ public final class ThreadState {
     }
   }
 
-  private final Map<Object, Entry<?>> entries;
+  /** A list, because each waiting call keeps several states. */
+  private final List<Entry<?>> entries;
 
-  private ThreadState(Map<Object, Entry<?>> entries) {
-    this.entries = entries;
+  private ThreadState(Collection<Entry<?>> entries) {
+    this.entries = List.copyOf(entries);
   }
 
   /** Captures the current thread's values, except where the context has one under the same key. */
   public static ThreadState capture(ContextView overrides) {
-    Map<Object, Entry<?>> entries = new LinkedHashMap<>();
-    slots().forEach((key, slot) -> entries.put(key, Entry.read(key, slot, overrides)));
+    List<Entry<?>> entries = new ArrayList<>();
+    slots().forEach((key, slot) -> entries.add(Entry.read(key, slot, overrides)));
     return new ThreadState(entries);
   }
 
@@ -80,14 +83,14 @@ public final class ThreadState {
    * the keys must match them. The proxy and the class loader belong to the call and are kept.
    */
   public ThreadState overriddenBy(ThreadState subscriber) {
-    Map<Object, Entry<?>> merged = new LinkedHashMap<>(entries);
-    subscriber.entries.forEach(
-        (key, entry) -> {
-          if (entry.value() != null && !key.equals(PROXY) && !key.equals(CLASS_LOADER)) {
-            merged.put(key, entry);
-          }
-        });
-    return new ThreadState(merged);
+    Map<Object, Entry<?>> merged = new LinkedHashMap<>();
+    entries.forEach(entry -> merged.put(entry.key, entry));
+    for (Entry<?> entry : subscriber.entries) {
+      if (entry.value != null && !entry.key.equals(PROXY) && !entry.key.equals(CLASS_LOADER)) {
+        merged.put(entry.key, entry);
+      }
+    }
+    return new ThreadState(merged.values());
   }
 
   /** Binds the values to the current thread, and hides those that the captured thread lacked. */
@@ -95,7 +98,7 @@ public final class ThreadState {
     Deque<Runnable> undo = new ArrayDeque<>();
     Binding binding = () -> undo.forEach(Runnable::run);
     try {
-      entries.values().forEach(entry -> undo.push(entry.bind()));
+      entries.forEach(entry -> undo.push(entry.bind()));
     } catch (RuntimeException | Error e) {
       binding.close();
       throw e;
