@@ -373,7 +373,7 @@ public final class InMemoryLockStore implements LockStore {
         queues
             .wake(key, holderCount(key, now), now)
             .forEach(token -> toWake.addAll(waiters.of(key, token)));
-        toWake.addAll(waiters.unqueued(key));
+        waiters.collectUnqueued(key, toWake);
       }
     }
     changedKeys.clear();

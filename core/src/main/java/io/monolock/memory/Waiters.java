@@ -19,7 +19,8 @@ import reactor.core.scheduler.Scheduler;
  * The wake-up subscribers of each key, and an expiry timer for each key that has subscribers.
  *
  * <p>A subscriber whose token is queued for a key is woken only by that token. The others are woken
- * whenever the key may have room.
+ * when the key may have room: with a token only once for each of its attempts, so that a release
+ * costs nothing for those that have yet to act on the previous one.
  */
 final class Waiters {
 
@@ -38,7 +39,9 @@ final class Waiters {
     for (String key : keys.asList()) {
       AwaitedKey entry = awaited.computeIfAbsent(key, any -> new AwaitedKey());
       entry.byToken.computeIfAbsent(token, any -> new LinkedHashSet<>()).add(waiter);
-      entry.unqueued.add(waiter);
+      if (token != null) {
+        entry.unqueued.add(waiter);
+      }
     }
   }
 
@@ -70,9 +73,14 @@ final class Waiters {
     return entry == null ? Set.of() : entry.byToken.getOrDefault(token, Set.of());
   }
 
-  Collection<Runnable> unqueued(String key) {
+  /** Adds the subscribers that are not queued and that are to be woken. */
+  void collectUnqueued(String key, Collection<Runnable> toWake) {
     AwaitedKey entry = awaited.get(key);
-    return entry == null ? Set.of() : entry.unqueued;
+    if (entry != null) {
+      toWake.addAll(entry.byToken.getOrDefault(null, Set.of()));
+      toWake.addAll(entry.unqueued);
+      entry.unqueued = new LinkedHashSet<>(); // clear() would cost as much as its largest size.
+    }
   }
 
   /** Replaces the expiry timer of a key that has waiters. */
@@ -99,7 +107,7 @@ final class Waiters {
 
   private static final class AwaitedKey {
     final Map<@Nullable String, Set<Runnable>> byToken = new HashMap<>();
-    final Set<Runnable> unqueued = new LinkedHashSet<>();
+    Set<Runnable> unqueued = new LinkedHashSet<>();
     Disposable timer = Disposables.disposed();
   }
 }
