@@ -32,14 +32,18 @@ elseif #KEYS > 1 then
   Lock.requireMemory()
 end
 
-local owned, ttls, wait, shared = 0, {}, nil, false
+-- Before 7.2, each tracked read costs as much as all declared keys. A waiter needs every key, so the
+-- TTLs of a few tell it enough.
+local MAX_TRACKED_READS = 16
+local owned, ttls, wait, shared, reads = 0, {}, nil, false, isFirst and count or MAX_TRACKED_READS
 for key = 1, count do
   local current = Lock.read(key)
   if Lock.isOwnedBy(current, token) then
     owned = owned + 1
     ttls[key] = Clock.format(math.max(redis.call('PTTL', KEYS[key]), ttl + 0))
   elseif current then
-    wait, shared = math.max(wait or 0, Lock.ttl(key)), shared or Lock.isShared(current)
+    wait, shared = math.max(wait or 0, reads > 0 and Lock.ttl(key) or 0), shared or Lock.isShared(current)
+    reads = reads - 1
   end
 end
 if wait then

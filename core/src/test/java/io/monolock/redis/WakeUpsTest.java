@@ -21,6 +21,9 @@ import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
+import io.monolock.store.Mode;
+import io.monolock.store.Turn;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.CommandRecorder;
 import io.monolock.test.FaultProxy;
@@ -37,11 +40,14 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.reactivestreams.Subscription;
 import reactor.core.Disposable;
 import reactor.core.publisher.BaseSubscriber;
@@ -592,5 +598,45 @@ class WakeUpsTest extends RedisStoreTestBase {
             .withAuthentication("blind", "secret")
             .build();
     assertWaitersPollWithOneWarning(storeOn(uri), "NOPERM");
+  }
+
+  private static LockKeys wideKeys() {
+    return LockKeys.of(IntStream.range(0, 200).mapToObj(i -> "lock:wide" + i).toList());
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2})
+  void queuedWaiterForManyKeysTracksOnlyItsObstacle(int permits) {
+    LockStore view = store.in(new Mode(permits, true));
+    LockKeys obstacle = LockKeys.of("lock:wide7");
+    List<String> holders = List.of(ALICE, "Carol-Carol-Carol-Caro").subList(0, permits);
+    holders.forEach(token -> result(view.acquire(obstacle, token, "", LONG, false)));
+    openTracked();
+    long before = trackedKeys();
+    Waiter waiter = new Waiter(store, wideKeys());
+    Mono<Grant> attempt = view.acquire(waiter.keys, BOB, "", LONG, false, new Turn(LONG, false));
+
+    assertThat(result(attempt)).isInstanceOf(Busy.class);
+    await().until(() -> !waiter.notifications.isEmpty()); // for a change before the tracking
+    assertThat(result(attempt)).isInstanceOf(Busy.class);
+    assertThat(trackedKeys() - before).isLessThanOrEqualTo(2);
+    int notified = waiter.notifications.size();
+    waiter.assertNotifiedNoMoreThan(notified);
+    assertThat(result(view.release(obstacle, ALICE, Duration.ZERO))).isTrue();
+
+    await().until(() -> waiter.notifications.size() > notified);
+    assertThat(result(attempt)).isInstanceOf(Grant.Granted.class);
+  }
+
+  @Test
+  void defaultWaiterForManyHeldKeysReadsFewOfThemAndIsWoken() {
+    assertThat(acquire(store, wideKeys(), ALICE)).isInstanceOf(Grant.Granted.class);
+    long before = calls(server, "pttl");
+
+    Waiter waiter = refusedWaiter(wideKeys());
+
+    assertThat(calls(server, "pttl") - before).isEqualTo(16);
+    assertThat(result(store.release(waiter.keys, ALICE, Duration.ZERO))).isTrue();
+    await().until(() -> !waiter.notifications.isEmpty());
   }
 }

@@ -31,6 +31,7 @@ public final class ScriptSender {
   public static final String MARKER = "monolock:beginning";
 
   private static final LuaScript WATCH = LuaScript.load("watch");
+  private static final LuaScript TRACK = LuaScript.load("track");
 
   /** The value of the argument "style" of an acquisition script on a tracked connection. */
   private static final String TRACKED = "1";
@@ -59,6 +60,11 @@ public final class ScriptSender {
   /** Receives the reply to a waiter's attempt before the waiter does. */
   public interface Listener {
     void onReply(Reply reply, boolean wasTracked);
+
+    /** Returns whether Redis should track what the attempt reads. */
+    default boolean tracksAttempt() {
+      return true;
+    }
   }
 
   private final ScriptTransport transport;
@@ -141,6 +147,12 @@ public final class ScriptSender {
         reply -> TicketState.values()[((Long) reply).intValue()]);
   }
 
+  /** Tracks one key. */
+  public Mono<Boolean> trackKey(String name) {
+    return transport.run(
+        new ScriptRequest(TRACK, INTEGER, new String[] {name}), true, ScriptSender::isOne);
+  }
+
   private static boolean isOne(Object reply) {
     return (Long) reply == 1;
   }
@@ -158,11 +170,11 @@ public final class ScriptSender {
   /**
    * Sends an acquisition.
    *
-   * @param waiter null unless the attempt is to be tracked
+   * @param waiter null unless the caller waits for a notification
    */
   public Mono<Reply> acquire(
       @Nullable Listener waiter, GrantScripts scripts, String[] names, ScriptArgs args) {
-    boolean tracked = waiter != null;
+    boolean tracked = waiter != null && waiter.tracksAttempt();
     String[] values = args.with("style", tracked ? TRACKED : null).toArray();
     ScriptRequest request =
         isMember
@@ -175,7 +187,7 @@ public final class ScriptSender {
             ScriptReplies::isGrant,
             (reply, unconfirmed) ->
                 report(Reply.decode(reply).unless(unconfirmed), waiter, tracked));
-    return transport.watch(names[0], tracked, attempt, Reply::isGranted);
+    return transport.watch(names[0], waiter != null, attempt, Reply::isGranted);
   }
 
   /** Sends an acquisition that waits for a signal; see {@link ScriptTransport#runParked}. */

@@ -33,6 +33,18 @@ record QueueWatch(
     boolean needsPermit)
     implements ScriptSender.Listener {
 
+  /**
+   * Before 7.2, each read in a script makes Redis track all declared keys again, so the cost of a
+   * tracked attempt is quadratic. An attempt with more keys is followed by a call that tracks only
+   * its obstacle.
+   */
+  private static final int MAX_TRACKED_KEYS = 16;
+
+  @Override
+  public boolean tracksAttempt() {
+    return keys.size() <= MAX_TRACKED_KEYS;
+  }
+
   @Override
   public void onReply(Reply reply, boolean wasTracked) {
     if (reply.isGranted()) {
@@ -61,8 +73,8 @@ record QueueWatch(
 
   private void watchHolders(String lock, Reply reply, boolean wasTracked) {
     listen(lock, wasTracked);
-    if (needsPermit && wasTracked) {
-      attempt.listen(scripts.keyNames().auxiliary(lock, KeyNames.HOLDERS));
+    if (needsPermit && (wasTracked || !tracksAttempt())) {
+      listen(scripts.keyNames().auxiliary(lock, KeyNames.HOLDERS), wasTracked);
     }
     if (reply.isReserved()) {
       // An earlier waiter may leave without taking its permit.
@@ -73,7 +85,8 @@ record QueueWatch(
   private void watchEverything(String lock, Reply reply, boolean wasTracked) {
     if (attempt.isLatest()) {
       watchHolders(lock, reply, wasTracked);
-      if (reply.isReserved()) {
+      // The set is usually missing, and only a tracked attempt makes Redis forget its name.
+      if (reply.isReserved() && tracksAttempt()) {
         listen(scripts.keyNames().auxiliary(lock, KeyNames.OVERFLOW), wasTracked);
       }
     }
@@ -82,10 +95,22 @@ record QueueWatch(
   private void listen(String name, boolean wasTracked) {
     if (wasTracked) {
       attempt.listen(name);
+    } else if (queues && !tracksAttempt()) {
+      track(name);
     } else {
       // The waiter's next attempt reads the key over the tracked connection.
       attempt.wake();
     }
+  }
+
+  /** A key that was not tracked yet may have changed since the attempt. */
+  private void track(String name) {
+    boolean wasUnread = attempt.listenToUnread(name);
+    Disposable unused =
+        scripts
+            .trackKey(name)
+            .filter(tracked -> wasUnread)
+            .subscribe(tracked -> attempt.wake(), error -> attempt.ignore(name));
   }
 
   /** A script must declare its keys, so reading tickets takes a call of its own. */

@@ -23,8 +23,8 @@ enum Mutation {
       "redis/overflow.lua", "min, max, 'BYSCORE', 'LIMIT'", "max, min, 'BYSCORE', 'REV', 'LIMIT'"),
   PERMIT_WAITER_IGNORES_HOLDERS(
       "redis/waiting/QueueWatch.java",
-      "if (needsPermit && wasTracked)",
-      "if (!needsPermit && wasTracked)"),
+      "if (needsPermit && (wasTracked",
+      "if (!needsPermit && (wasTracked"),
   WAITER_STOPS_LISTENING(
       "redis/waiting/WakeUps.java", "        listenToLockKeys();\n      }", "      }"),
   WAITING_TIME_IS_NOT_REPORTED("redis/waiting/QueuedLocks.java", "waited(turn))", "waited(null))"),
