@@ -41,11 +41,11 @@ final class Shutdown {
   private final LeaseRegistry leases;
   private final @Nullable Duration closeTimeout;
   private final @Nullable Disposable ownedTimer;
-  private final Sinks.Empty<Void> announced = Sinks.empty();
-  private final Sinks.Empty<Void> started = Sinks.empty();
+  private final OneTimeSignal announced = new OneTimeSignal();
+  private final OneTimeSignal started = new OneTimeSignal();
   private final Sinks.Empty<Void> settled = Sinks.empty();
   private final Sinks.Empty<Void> closingStore = Sinks.empty();
-  private final Sinks.Empty<Void> finished = Sinks.empty();
+  private final OneTimeSignal finished = new OneTimeSignal();
 
   /**
    * Prepares the shutdown of one locker.
@@ -67,7 +67,7 @@ final class Shutdown {
 
   void announce() {
     engine.markShuttingDown();
-    announced.tryEmitEmpty();
+    announced.emit();
   }
 
   Mono<Void> announced() {
@@ -106,7 +106,7 @@ final class Shutdown {
     }
     long startedAt = engine.now();
     queues.failPendingCalls();
-    started.tryEmitEmpty();
+    started.emit();
     leases.closeAll(false);
     lock.run(() -> leases.whenAllSettled(() -> lock.afterUnlock(settled::tryEmitEmpty)));
     Duration left =
@@ -163,7 +163,7 @@ final class Shutdown {
   private void finish() {
     leases.abandonReleases();
     engine.lock().run(engine.timers()::stop);
-    finished.tryEmitEmpty();
+    finished.emit();
     if (ownedTimer != null) {
       engine.callbacks().stop(ownedTimer);
     }
