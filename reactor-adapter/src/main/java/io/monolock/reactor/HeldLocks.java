@@ -57,13 +57,13 @@ final class HeldLocks {
     return innermostFirst.stream().map(ScopeLock::lock).filter(lock -> lock.keys().contains(key));
   }
 
-  /** Returns a locker's innermost valid lock on a key. */
+  /** Returns a locker's valid locks on a key, innermost first. */
   @SuppressWarnings("ReferenceEquality") // lockers are compared by identity
-  Optional<Lock> validOn(String key, ReactiveLocker locker) {
+  List<Lock> validOn(String key, ReactiveLocker locker) {
     return innermostFirst.stream()
         .filter(scope -> scope.locker == locker && scope.lock.keys().contains(key))
         .map(ScopeLock::lock)
         .filter(Lock::isValid)
-        .findFirst();
+        .toList();
   }
 }

@@ -26,6 +26,9 @@ final class Nesting {
   /** The keys of a scope that one underlying lock holds. That lock is never a nested handle. */
   record Part(Lock lock, Set<String> keys) {}
 
+  /** Reentered scopes share one call stack, whose overflow would leave the lock held. */
+  private static final int MAX_REENTRIES = 100;
+
   private final List<Part> held;
   private final Set<String> keys;
   private final Set<String> missing;
@@ -43,7 +46,16 @@ final class Nesting {
     Map<Lock, Set<String>> held = new LinkedHashMap<>();
     Set<String> missing = new TreeSet<>();
     for (String key : keys) {
-      Optional<Lock> lock = flow.validOn(key, locker).map(found -> NestedLock.holder(found, key));
+      List<Lock> enclosing = flow.validOn(key, locker);
+      if (enclosing.size() > MAX_REENTRIES) {
+        throw new IllegalStateException(
+            "Cannot reenter the lock on "
+                + LockKeys.shown(List.of(key))
+                + " more than "
+                + MAX_REENTRIES
+                + " times. Lock it once around the recursion.");
+      }
+      Optional<Lock> lock = enclosing.stream().findFirst().map(it -> NestedLock.holder(it, key));
       lock.map(found -> held.computeIfAbsent(found, first -> new TreeSet<>()))
           .orElse(missing)
           .add(key);

@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +49,9 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
 
   private static final Logger LOG = LoggerFactory.getLogger(GuardedSubscriber.class);
 
+  /** An element passes through nested streams on one call stack, which must not overflow. */
+  private static final int MAX_NESTED_STREAMS = 500;
+
   private final LockHandle lock;
   private final boolean ownsLock;
   private final @Nullable Function<? super Lock, ? extends Publisher<T>> body;
@@ -59,6 +63,9 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
 
   /** The innermost body around this one that owns its lock. */
   private final @Nullable GuardedSubscriber<?> enclosingScope;
+
+  /** The outermost scope around this body, or else this one. Guards the nested cancellations. */
+  private final GuardedSubscriber<?> root;
 
   /** The innermost finisher around this body. */
   private final @Nullable Finisher finisher;
@@ -79,12 +86,48 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   /** Whether the body has terminated or received its cancellation. */
   private volatile boolean stopped;
 
+  /**
+   * The bodies directly in this scope whose cancellation has yet to reach them, plus the scopes
+   * directly in it that have such a count themselves.
+   */
+  private final AtomicInteger nestedCancellations = new AtomicInteger();
+
   /** Runs the body of a {@link LockScope}. */
   static <T> void runAsOwner(
       LockHandle lock,
       Function<? super Lock, ? extends Publisher<T>> body,
       CoreSubscriber<? super T> downstream) {
     run(lock, true, body, downstream);
+  }
+
+  /** Runs the body of a {@link LockScope} that passes elements on as they come. */
+  static <T> void runAsStream(
+      LockHandle lock,
+      Function<? super Lock, ? extends Publisher<T>> body,
+      CoreSubscriber<? super T> downstream) {
+    lock.markAsStream();
+    int streams = 0;
+    for (GuardedSubscriber<?> guard = innermostIn(downstream.currentContext());
+        guard != null && !guard.stopped && guard.lock.isStream();
+        guard = guard.outer) {
+      streams += guard.ownsLock ? 1 : 0;
+    }
+    if (streams < MAX_NESTED_STREAMS) {
+      runAsOwner(lock, body, downstream);
+    } else {
+      Operators.error(
+          downstream,
+          new IllegalStateException(
+              "Cannot lock "
+                  + LockKeys.shown(lock.keys())
+                  + " inside "
+                  + streams
+                  + " other locked streams. Lock all their keys in one call."));
+    }
+  }
+
+  private static @Nullable GuardedSubscriber<?> innermostIn(Context context) {
+    return EnclosingLocks.of(context) instanceof GuardedSubscriber<?> guard ? guard : null;
   }
 
   /** Runs a body under a lock that its caller releases. */
@@ -125,8 +168,9 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
     this.signals = new SignalSerializer<>(downstream, this::onDownstreamThrew);
     Context around = downstream.currentContext();
     this.context = body == null ? around : around.put(EnclosingLocks.class, this);
-    this.outer = EnclosingLocks.of(around) instanceof GuardedSubscriber<?> guard ? guard : null;
+    this.outer = innermostIn(around);
     this.enclosingScope = outer == null || outer.ownsLock ? outer : outer.enclosingScope;
+    this.root = enclosingScope == null ? this : enclosingScope.root;
     this.finisher = Finisher.of(around);
     boolean endsWithScope =
         ownsLock && enclosingScope != null && enclosingScope.finisher == finisher;
@@ -220,9 +264,14 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
     return stopped;
   }
 
+  /** Returns whether the body, or cancelled work in it, may still be running. */
+  boolean needsLock() {
+    return !stopped || nestedCancellations.get() > 0;
+  }
+
   /** Returns whether a closing scope waits for this body instead of aborting it. */
   boolean delaysRelease() {
-    return !stopped && (ownsLock || decided.get());
+    return needsLock() && (ownsLock || decided.get());
   }
 
   /** Returns whether a closing scope leaves its release to the end of this subscriber. */
@@ -334,16 +383,25 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
 
   /** The enclosing scopes must keep their locks until the cancellation has reached the body. */
   private void cancelOnCallbackThread() {
-    List<LockHandle> enclosing = new ArrayList<>();
-    for (GuardedSubscriber<?> scope = enclosingScope; scope != null; scope = scope.enclosingScope) {
-      enclosing.add(scope.lock);
-    }
-    enclosing.forEach(handle -> handle.addBody(this));
+    countCancellation(1).forEach(scope -> scope.lock.addBody(scope));
     callbacks.execute(
         () -> {
           cancelBody();
-          enclosing.forEach(handle -> handle.removeBody(this));
+          countCancellation(-1).forEach(scope -> scope.lock.removeBody(scope));
         });
+  }
+
+  /** Returns the enclosing scopes that have got their first cancellation, or lost their last. */
+  private List<GuardedSubscriber<?>> countCancellation(int change) {
+    List<GuardedSubscriber<?>> changed = new ArrayList<>();
+    synchronized (root) {
+      GuardedSubscriber<?> scope = enclosingScope;
+      while (scope != null && scope.nestedCancellations.addAndGet(change) == Math.max(0, change)) {
+        changed.add(scope);
+        scope = scope.enclosingScope;
+      }
+    }
+    return changed;
   }
 
   private void onDownstreamThrew(Throwable e) {

@@ -25,7 +25,9 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.Collection;
+import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
@@ -53,6 +55,7 @@ public final class LockHandle implements GrantedLock, HoldListener {
   private final @Nullable LockedRequest request;
 
   private volatile @Nullable Runnable onReleaseCall;
+  private volatile boolean isStream;
 
   // Guarded by the engine lock.
   private final SmallSet<GuardedSubscriber<?>> bodies = new SmallSet<>();
@@ -344,6 +347,15 @@ public final class LockHandle implements GrantedLock, HoldListener {
 
   // Support for bodies
 
+  void markAsStream() {
+    isStream = true;
+  }
+
+  /** Returns whether the lock's scope passes elements on as they come. */
+  boolean isStream() {
+    return isStream;
+  }
+
   Executor newCallbackExecutor() {
     return engine.callbacks().forSubscriber();
   }
@@ -408,7 +420,14 @@ public final class LockHandle implements GrantedLock, HoldListener {
   }
 
   void removeNestedScope(LockHandle nested) {
-    engine.lock().run(() -> requireNonNull(nestedScopes).remove(nested));
+    engine
+        .lock()
+        .run(
+            () -> {
+              if (nestedScopes != null) {
+                nestedScopes.remove(nested);
+              }
+            });
   }
 
   /** Fails the work that depends on this lock, because the locker is closing. */
@@ -422,16 +441,21 @@ public final class LockHandle implements GrantedLock, HoldListener {
 
   /** Announces the releases that cancelling this lock's scope causes, including nested ones. */
   void announceRelease() {
-    if (finishLimit().isZero()) {
-      engine
-          .lock()
-          .call(
-              () -> {
-                hold.announceRelease();
-                return nestedScopes == null ? List.<LockHandle>of() : List.copyOf(nestedScopes);
-              })
-          .forEach(LockHandle::announceRelease);
+    Deque<LockHandle> unannounced = new ArrayDeque<>(List.of(this));
+    while (!unannounced.isEmpty()) {
+      LockHandle next = unannounced.remove();
+      if (next.finishLimit().isZero()) {
+        unannounced.addAll(next.engine.lock().call(next::announceAndTakeNestedScopes));
+      }
     }
+  }
+
+  /** Each nested scope gets the cancellation too, and need not announce the rest again. */
+  private Set<LockHandle> announceAndTakeNestedScopes() {
+    hold.announceRelease();
+    Set<LockHandle> nested = nestedScopes == null ? Set.of() : nestedScopes;
+    nestedScopes = null;
+    return nested;
   }
 
   /**
@@ -459,7 +483,7 @@ public final class LockHandle implements GrantedLock, HoldListener {
         .lock()
         .run(
             () -> {
-              if (body.hasStopped()) {
+              if (!body.needsLock()) {
                 return;
               }
               bodies.add(body);
@@ -475,7 +499,7 @@ public final class LockHandle implements GrantedLock, HoldListener {
         .lock()
         .run(
             () -> {
-              if (bodies.remove(body) && bodies.isEmpty()) {
+              if (!body.needsLock() && bodies.remove(body) && bodies.isEmpty()) {
                 hold.stopRefreshing();
                 releaseRemainingParts();
               }

@@ -96,7 +96,7 @@ public final class LockScope {
             lock ->
                 new DirectFlux<T>(
                     subscriber ->
-                        GuardedSubscriber.<T>runAsOwner((LockHandle) lock, body, subscriber)),
+                        GuardedSubscriber.<T>runAsStream((LockHandle) lock, body, subscriber)),
             LockScope::close,
             LockScope::closeFailed,
             LockScope::closeCancelled)
