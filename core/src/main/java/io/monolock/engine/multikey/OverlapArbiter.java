@@ -500,7 +500,7 @@ public final class OverlapArbiter {
     private int overlappingQueues;
     private @Nullable Contender singleKeyContender;
 
-    /** The latest local hold on this key. */
+    /** The latest local hold on this key, until the key is freed. */
     private @Nullable Hold holder;
 
     private @Nullable Contender reservedFor;
@@ -538,8 +538,9 @@ public final class OverlapArbiter {
       reservedUntil = until;
     }
 
+    /** An ended hold counts until the store has freed or transferred its keys. */
     boolean isHeldLocally() {
-      return holder != null && !holder.hasEnded();
+      return holder != null;
     }
 
     boolean isAvailable(long now) {

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * Within a locker, once the oldest waiter has been refused, later callers get its keys at most
  * eight times, plus the grants that were in flight by then. Grants do not count while it lacks
  * another key, or while other callers hold one of its keys or are queued ahead of it. Nor do they
- * count while the rest of a lock that has lost one key is not freed yet.
+ * count while the rest of a lock that has lost one key is not freed yet. A refusal because of
+ * another process restarts the count, as holding back local callers would not help.
  */
 final class Starvation extends Invariant {
 
@@ -54,10 +55,11 @@ final class Starvation extends Invariant {
     if (result instanceof Grant.Busy) {
       for (Waiter waiter : waiting) {
         Call call = waiter.call;
-        if (waiter.refusedAt == World.NEVER
-            && call.keys.equals(command.keys())
-            && call.instance.process().equals(command.process())) {
-          waiter.refusedAt = checker.world.now();
+        if (call.keys.equals(command.keys()) && call.instance.process().equals(command.process())) {
+          waiter.refusedAt = Math.min(waiter.refusedAt, checker.world.now());
+          if (call.keys.asList().stream().anyMatch(key -> isHeldElsewhere(server, key, call))) {
+            waiter.overtaken = 0;
+          }
         }
       }
     }
@@ -140,10 +142,15 @@ final class Starvation extends Invariant {
   private boolean isTakenAt(Server server, String key, Call waiter, Handle handle) {
     Entry entry = server.data().get(key);
     return server.data().isAwaited(key, checker.world.now() - waiter.requestedAt, null)
-        || (entry != null
-            && (!handle.keys.asSet().contains(key)
-                || entry.shares().stream()
-                    .anyMatch(share -> isForeign(checker.history(share.token()), server, waiter))));
+        || (entry != null && !handle.keys.asSet().contains(key))
+        || isHeldElsewhere(server, key, waiter);
+  }
+
+  private boolean isHeldElsewhere(Server server, String key, Call waiter) {
+    Entry entry = server.data().get(key);
+    return entry != null
+        && entry.shares().stream()
+            .anyMatch(share -> isForeign(checker.history(share.token()), server, waiter));
   }
 
   /** Returns whether the token belongs to another process, or to the rest of a lost lock. */
