@@ -220,7 +220,7 @@ public interface ReactiveLocker {
    * <ul>
    *   <li>{@link LockNotAcquiredException} if the lock is still busy when waiting ends;
    *   <li>{@link LockStoreException} if a store error is permanent or lasts until waiting ends, or
-   *       if the locker has {@linkplain Builder#maxWaiters too many waiters};
+   *       if the locker has {@linkplain Builder#maxWaiters too many pending calls};
    *   <li>any error raised by the {@linkplain LockOptions#retry(reactor.util.retry.Retry) retry
    *       spec}.
    * </ul>
@@ -1146,6 +1146,18 @@ public interface ReactiveLocker {
     return Flux.error(unsupported(this, "list"));
   }
 
+  /**
+   * Reads what {@link #list} would emit for one key. The built-in stores need no scan for this.
+   *
+   * @param key the key
+   * @return the lock, an empty {@code Mono} if the key is free or not in Monolock's format, or a
+   *     {@link LockStoreException}
+   * @throws IllegalArgumentException if the key is invalid
+   */
+  default Mono<LockInfo> describe(String key) {
+    return list(key).filter(lock -> lock.key().equals(key)).next();
+  }
+
   private static UnsupportedOperationException unsupported(Object implementation, String method) {
     return new UnsupportedOperationException(
         implementation.getClass().getName() + " does not implement " + method);
@@ -1261,7 +1273,7 @@ public interface ReactiveLocker {
   interface Builder {
 
     /** The default of {@link #maxWaiters}. */
-    int DEFAULT_MAX_WAITERS = 250_000;
+    int DEFAULT_MAX_WAITERS = 50_000;
 
     /** The default of {@link #maxAwaitedKeySets}. */
     int DEFAULT_MAX_AWAITED_KEY_SETS = 25_000;
@@ -1366,10 +1378,15 @@ public interface ReactiveLocker {
     }
 
     /**
-     * Limits the number of acquisitions that wait in this locker at the same time, across all keys.
-     * An acquisition that would have to wait beyond the limit fails immediately with a transient
-     * {@link LockStoreException} whose {@link LockStoreException#isLimitExceeded} is true. Held
-     * locks, single attempts and acquisitions that succeed without waiting do not count.
+     * Limits the number of pending acquisitions in this locker, across all keys and including
+     * single attempts. Held locks do not count. An acquisition beyond the limit fails immediately
+     * with a transient {@link LockStoreException} whose {@link LockStoreException#isLimitExceeded}
+     * is true. If thousands of these errors are queued for the {@link #publishOn} scheduler,
+     * further ones are signalled on the subscribing thread.
+     *
+     * <p>The last tenth of the limit is reserved for single attempts and for calls from the body of
+     * a held lock, and one such call always has room. Calls that would queue behind others for the
+     * same keys cannot use the last two tenths.
      *
      * @param limit 1 or more; the default is {@value #DEFAULT_MAX_WAITERS}
      * @return this builder

@@ -57,6 +57,11 @@ final class Administration {
         .flatMapIterable(holders -> holders);
   }
 
+  Mono<LockInfo> describe(String key) {
+    return request(
+        LockKeys.of(key), "describe", StoreProblem.Reason.TIMEOUT, () -> store.describe(key));
+  }
+
   Flux<LockInfo> list(String prefix) {
     if (prefix.length() > LockKeys.MAX_KEY_BYTES) {
       throw new IllegalArgumentException(

@@ -251,6 +251,11 @@ final class StoreLocker implements ReactiveLocker, AcquisitionHook {
   }
 
   @Override
+  public Mono<LockInfo> describe(String key) {
+    return administration.describe(key);
+  }
+
+  @Override
   public Mono<Boolean> forceRelease(String key) {
     return administration.forceRelease(key);
   }

@@ -238,7 +238,12 @@ public final class InMemoryLockStore implements LockStore {
                     .distinct()
                     .toList())
         .flatMapIterable(keys -> keys)
-        .concatMap(key -> atomically(now -> describe(key, now)).flatMap(Mono::justOrEmpty));
+        .concatMap(this::describe);
+  }
+
+  @Override
+  public Mono<LockInfo> describe(String key) {
+    return atomically(now -> describe(key, now)).flatMap(Mono::justOrEmpty);
   }
 
   private Optional<LockInfo> describe(String key, long now) {

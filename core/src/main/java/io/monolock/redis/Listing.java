@@ -58,23 +58,23 @@ final class Listing {
     String pattern = GLOB_CHARACTER.matcher(start).replaceAll("\\\\$0") + "*";
     ScanArgs args =
         KeyScanArgs.Builder.type("string").match(pattern.getBytes(UTF_8)).limit(PAGE_SIZE);
-    Flux<LockInfo> locks =
-        limited(topology.primaries().collectList())
-            .flatMapIterable(primaries -> primaries)
-            .concatMap(primary -> scan(primary, args))
-            .filter(name -> name.startsWith(start))
-            .map(name -> name.substring(keyPrefix.length()))
-            .filter(Listing::isValidKey)
-            // Only the first failure is signalled; Reactor would log the concurrent ones as
-            // dropped.
-            .flatMap(
-                key ->
-                    limited(inspection.describe(key))
-                        .materialize()
-                        .filter(signal -> !signal.isOnComplete()),
-                CONCURRENT_KEYS)
-            .dematerialize();
-    return keyPrefix.isEmpty() ? locks.map(Listing::withoutMetadata) : locks;
+    return limited(topology.primaries().collectList())
+        .flatMapIterable(primaries -> primaries)
+        .concatMap(primary -> scan(primary, args))
+        .filter(name -> name.startsWith(start))
+        .map(name -> name.substring(keyPrefix.length()))
+        .filter(Listing::isValidKey)
+        // Only the first failure is signalled; Reactor would log the concurrent ones as
+        // dropped.
+        .flatMap(
+            key -> limited(describe(key)).materialize().filter(signal -> !signal.isOnComplete()),
+            CONCURRENT_KEYS)
+        .dematerialize();
+  }
+
+  Mono<LockInfo> describe(String key) {
+    Mono<LockInfo> lock = inspection.describe(key);
+    return keyPrefix.isEmpty() ? lock.map(Listing::withoutMetadata) : lock;
   }
 
   /** Among application data, what looks like metadata can be the rest of a secret value. */

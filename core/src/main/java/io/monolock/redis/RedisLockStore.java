@@ -609,6 +609,11 @@ public final class RedisLockStore implements LockStore {
   }
 
   @Override
+  public Mono<LockInfo> describe(String key) {
+    return new Listing(topology, locks.inspection(), prefix).describe(key).onErrorStop();
+  }
+
+  @Override
   public boolean sharesNamespace() {
     return prefix.isEmpty();
   }

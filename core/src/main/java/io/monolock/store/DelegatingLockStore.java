@@ -103,6 +103,11 @@ public abstract class DelegatingLockStore implements LockStore {
   }
 
   @Override
+  public Mono<LockInfo> describe(String key) {
+    return store.describe(key);
+  }
+
+  @Override
   public Mono<Boolean> forceRelease(String key) {
     return store.forceRelease(key);
   }

@@ -16,7 +16,7 @@ import reactor.core.publisher.Mono;
  *   <li>acquisitions: both {@code acquire} methods, {@code park} and both {@code transfer} methods,
  *       including the {@linkplain Transfer#grant grant} that they emit;
  *   <li>releases: {@code release}, both {@code transfer} methods and {@code forceRelease};
- *   <li>reads of a key's holders: {@code inspect} and {@code holders};
+ *   <li>reads of a key's holders: {@code inspect}, {@code holders} and {@code describe};
  *   <li>extensions: {@code extend}, and optionally {@link #extendAll}.
  * </ul>
  *

@@ -126,8 +126,19 @@ public final class LockKeys {
     return escaped(shortened(key, 64));
   }
 
-  private static String shortened(String key, int longest) {
-    return key.length() <= longest ? key : key.substring(0, longest) + "...";
+  /**
+   * Shortens text without splitting a surrogate pair.
+   *
+   * @param text any text
+   * @param longest the number of chars to keep at most, 1 or more
+   * @return the text, or its start followed by three dots
+   */
+  public static String shortened(String text, int longest) {
+    if (text.length() <= longest) {
+      return text;
+    }
+    boolean splitsPair = Character.isHighSurrogate(text.charAt(longest - 1));
+    return text.substring(0, splitsPair ? longest - 1 : longest) + "...";
   }
 
   /**

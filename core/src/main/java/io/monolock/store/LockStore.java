@@ -392,6 +392,16 @@ public interface LockStore {
             null));
   }
 
+  /**
+   * Reads what {@link #list} would emit for one key. The default implementation searches a listing.
+   *
+   * @param key the key
+   * @return the lock, or empty if the key is free or has application data
+   */
+  default Mono<LockInfo> describe(String key) {
+    return list(key).filter(lock -> lock.key().equals(key)).next();
+  }
+
   // Connections and health
 
   /**

@@ -79,6 +79,23 @@ public interface ListingContract {
   }
 
   @Test
+  default void oneKeyIsDescribedAsItIsListed() {
+    lock("lock:order");
+    lock("lock:order:2");
+    store().in(new Mode(2, false)).acquire(LockKeys.of("lock:pool"), BOB, "", LONG, false).block();
+
+    assertThat(list("lock:"))
+        .hasSize(3)
+        .allSatisfy(
+            listed ->
+                assertThat(store().describe(listed.key()).block(LONG))
+                    .usingRecursiveComparison()
+                    .ignoringFields("remaining", "holders.remaining")
+                    .isEqualTo(listed));
+    assertThat(store().describe("lock:o").blockOptional(LONG)).isEmpty();
+  }
+
+  @Test
   default void listingRejectsEmptyPrefix() {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> store().list(""))

@@ -83,4 +83,12 @@ class LockKeysTest {
     assertThat(LockKeys.shown(keys)).endsWith(", k15, and 1008 more]");
     assertThat(LockKeys.of("x".repeat(64 * 1_024)).toString()).hasSize(256 + "[...]".length());
   }
+
+  @Test
+  void shorteningKeepsSurrogatePairsWhole() {
+    String clef = "\ud834\udd1e";
+
+    assertThat(LockKeys.shown(List.of("x".repeat(255) + clef))).endsWith("x...]");
+    assertThat(LockKeys.shown(List.of("x".repeat(254) + clef + "y"))).endsWith(clef + "...]");
+  }
 }

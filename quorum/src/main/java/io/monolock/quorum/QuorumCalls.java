@@ -153,6 +153,11 @@ abstract class QuorumCalls implements LockStore {
     return open(Mono::empty).thenMany(inspection.list(prefix)).onErrorStop();
   }
 
+  @Override
+  public Mono<LockInfo> describe(String key) {
+    return open(() -> inspection.describe(key));
+  }
+
   /**
    * Waits for all members and requires a response from a majority. Emits {@code true} if any member
    * held the key.

@@ -114,6 +114,12 @@ final class QuorumInspection {
         .flatMapSequential(this::confirm, CONCURRENT_CHECKS);
   }
 
+  Mono<LockInfo> describe(String key) {
+    return Broadcast.of(quorum, member -> member.store.describe(key).singleOptional())
+        .majority(Optional::isPresent, TIMEOUT)
+        .flatMap(locks -> locks.isEmpty() ? Mono.empty() : confirm(locks.get(0).orElseThrow()));
+  }
+
   private Mono<List<Member>> responsiveMembersFirst() {
     return Broadcast.of(quorum, member -> member.store.health().thenReturn(member))
         .majority(any -> true, UNAVAILABLE)

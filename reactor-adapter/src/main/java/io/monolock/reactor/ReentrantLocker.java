@@ -46,7 +46,8 @@ import reactor.core.publisher.Mono;
  *
  * <p>Concurrent nested scopes do not exclude each other. A shared scope can nest in any lock. An
  * exclusive scope inside a shared one fails with {@link IllegalStateException}, because two such
- * upgrades would deadlock.
+ * upgrades would deadlock. A key can be reentered 100 levels deep, and a deeper scope fails in the
+ * same way.
  *
  * <h2>Some keys are held</h2>
  *
@@ -259,6 +260,11 @@ public final class ReentrantLocker implements ReactiveLocker {
   @Override
   public Flux<LockInfo> list(String prefix) {
     return locker.list(prefix);
+  }
+
+  @Override
+  public Mono<LockInfo> describe(String key) {
+    return locker.describe(key);
   }
 
   @Override

@@ -6,6 +6,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.monolock.LockerClosedException;
 import io.monolock.internal.adapter.EnclosingLocks;
+import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -96,8 +97,7 @@ final class RunRecorder {
               .next(trigger)
               .with("run", marker.id)
               .with("runner", runner)
-              .with(
-                  "instance", instance.substring(0, Math.min(instance.length(), LONGEST_INSTANCE)))
+              .with("instance", LockKeys.shortened(instance, LONGEST_INSTANCE))
               .with("started", Schedulers.parallel().now(MILLISECONDS));
     }
     scope = locks;

@@ -20,8 +20,8 @@ import reactor.core.publisher.Mono;
  * <p>The operations block: Spring MVC ignores the status of an asynchronous endpoint response, and
  * on WebFlux, Actuator runs synchronous operations on a worker thread.
  *
- * <p>{@code docs/runbook.md} describes the parameters and statuses. The queries use {@code SCAN},
- * and are not available over JMX. Their responses have these fields:
+ * <p>{@code docs/runbook.md} describes the parameters and statuses. A query by prefix uses {@code
+ * SCAN}. The queries are not available over JMX. Their responses have these fields:
  *
  * <ul>
  *   <li>A listing has {@code locks} and {@code truncated}.

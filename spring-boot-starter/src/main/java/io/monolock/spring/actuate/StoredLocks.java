@@ -4,6 +4,7 @@ package io.monolock.spring.actuate;
 import io.monolock.ReactiveLocker;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
+import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -12,7 +13,6 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.actuate.endpoint.OperationResponseBody;
-import org.springframework.util.StringUtils;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -37,8 +37,8 @@ final class StoredLocks {
   private static final String NO_TTL =
       "The value looks like a lock but has no TTL, so it blocks the key until it is deleted."
           + " It is another client's lock or application data.";
-  private static final String SCAN_FAILED =
-      "The key is in use, but listing its holders failed or timed out. Check the SCAN permission.";
+  private static final String UNREADABLE =
+      "The key is in use, but reading its holders failed or timed out.";
 
   private StoredLocks() {}
 
@@ -73,20 +73,18 @@ final class StoredLocks {
   }
 
   /**
-   * Takes metadata only from the listing, which omits values that are not recognizable as locks.
+   * Takes metadata only from {@code describe}, which omits values that are not recognizable as
+   * locks.
    */
   private static Mono<StoredLock> describe(ReactiveLocker locker, Holder holder) {
     if (!holder.isLock()) {
       return Mono.just(StoredLock.unlisted(holder, "foreign", NOT_A_LOCK));
     }
     return locker
-        .list(holder.key())
-        .filter(lock -> lock.key().equals(holder.key()))
-        .next()
+        .describe(holder.key())
         .map(lock -> StoredLock.of(lock, lock.queued().orElse(0) > 0 ? EndpointHints.QUEUED : null))
         .defaultIfEmpty(StoredLock.unlisted(holder, "unknown", NOT_LISTED))
-        .timeout(SCAN_TIMEOUT)
-        .onErrorReturn(StoredLock.unlisted(holder, "unknown", SCAN_FAILED));
+        .onErrorReturn(StoredLock.unlisted(holder, "unknown", UNREADABLE));
   }
 
   private static @Nullable String queueHint(List<StoredLock> locks) {
@@ -144,10 +142,7 @@ final class StoredLocks {
 
     static StoredHolder of(Holder holder) {
       return new StoredHolder(
-          holder
-              .metadata()
-              .map(text -> StringUtils.truncate(text, MAX_METADATA_CHARS))
-              .orElse(null),
+          holder.metadata().map(text -> LockKeys.shortened(text, MAX_METADATA_CHARS)).orElse(null),
           millis(holder.remaining()));
     }
   }

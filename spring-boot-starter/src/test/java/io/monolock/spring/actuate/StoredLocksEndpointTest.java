@@ -199,13 +199,11 @@ class StoredLocksEndpointTest {
   }
 
   @Test
-  void unlistableLockIsNotReportedAsApplicationData(RedisServer redis) {
+  void queryForOneKeyNeedsNoScan(RedisServer redis) {
     otherInstance.acquire("unlisted", OPTIONS).block();
     redis.command("ACL", "SETUSER", "default", "-scan");
     try {
-      assertThat(get(200, "locks?key=unlisted"))
-          .contains("SCAN")
-          .doesNotContain("application data");
+      assertThat(get(200, "locks?key=unlisted")).contains("\"mode\":\"exclusive\"", "\"queued\":0");
     } finally {
       redis.command("ACL", "SETUSER", "default", "+scan");
     }
