@@ -3,6 +3,7 @@ package io.monolock;
 
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreProblem;
+import java.time.Duration;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -72,8 +73,28 @@ public final class LockStoreException extends LockException implements StoreProb
   }
 
   /**
+   * Creates the error for an acquisition whose time ran out behind other acquisitions, before it
+   * was sent to a store that is responding.
+   *
+   * @param keys the requested keys
+   * @param waited how long the acquisition has waited
+   * @return a transient error with reason {@code UNAVAILABLE} and no stack trace
+   */
+  public static LockStoreException overloaded(Set<String> keys, Duration waited) {
+    return new LockStoreException(
+        keys,
+        "Could not request the lock on "
+            + LockKeys.shown(keys)
+            + " within "
+            + waited.toMillis()
+            + " ms: calls arrive faster than the store serves them. Retry later or reduce"
+            + " concurrency.");
+  }
+
+  /**
    * Returns whether the locker rejected the acquisition because of {@link
-   * ReactiveLocker.Builder#maxWaiters} or {@link ReactiveLocker.Builder#maxAwaitedKeySets}.
+   * ReactiveLocker.Builder#maxWaiters} or {@link ReactiveLocker.Builder#maxAwaitedKeySets}, or
+   * because it was {@linkplain #overloaded too busy to send it} in time.
    *
    * @return {@code true} if this process is overloaded; the store itself may be healthy
    */

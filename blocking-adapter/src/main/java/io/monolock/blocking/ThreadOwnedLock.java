@@ -24,9 +24,14 @@ import reactor.core.publisher.Mono;
 final class ThreadOwnedLock implements Lock {
 
   private static final Duration LONGEST_WAIT = Duration.ofDays(365);
+  private static final Duration OVERLOAD_PAUSE = Duration.ofMillis(100);
 
   /** The read lock and the write lock of one key. */
   record Pair(Lock readLock, Lock writeLock) implements ReadWriteLock {}
+
+  private interface Acquisition {
+    boolean run() throws InterruptedException;
+  }
 
   private final BlockingLocker locker;
   private final ThreadHolds.Key key;
@@ -50,9 +55,7 @@ final class ThreadOwnedLock implements Lock {
     Awaiter.subscribeTo(beforeReentry(this::renewOrCheck)).awaitUninterruptibly();
     if (!reenterOrFail()) {
       locker.beforeUnlimitedWait(key.name(), options.waitAtMost(LONGEST_WAIT));
-      while (!acquireUninterruptibly(LONGEST_WAIT)) {
-        // Waits again.
-      }
+      var unused = uninterruptibly(this::acquireEventually);
     }
   }
 
@@ -62,8 +65,22 @@ final class ThreadOwnedLock implements Lock {
     awaitInterruptibly(beforeReentry(this::renewOrCheck));
     if (!reenterOrFail()) {
       locker.beforeUnlimitedWait(key.name(), options.waitAtMost(LONGEST_WAIT));
-      while (!acquire(options.waitAtMost(LONGEST_WAIT))) {
-        // Waits again.
+      var unused = acquireEventually();
+    }
+  }
+
+  /** Returns true. The caller has no time limit, so it also outlasts an overloaded locker. */
+  private boolean acquireEventually() throws InterruptedException {
+    while (true) {
+      try {
+        if (acquire(options.waitAtMost(LONGEST_WAIT))) {
+          return true;
+        }
+      } catch (LockStoreException e) {
+        if (!e.isLimitExceeded()) {
+          throw e;
+        }
+        Thread.sleep(OVERLOAD_PAUSE.toMillis());
       }
     }
   }
@@ -73,7 +90,9 @@ final class ThreadOwnedLock implements Lock {
     Awaiter.subscribeTo(beforeReentry(hold -> hold.check(options.waitForStore())))
         .awaitUninterruptibly();
     ThreadHold hold = holdToReenter();
-    return hold == null ? acquireUninterruptibly(Duration.ZERO) : tryReenter(hold);
+    return hold == null
+        ? uninterruptibly(() -> acquire(options.waitAtMost(Duration.ZERO)))
+        : tryReenter(hold);
   }
 
   @Override
@@ -213,12 +232,12 @@ final class ThreadOwnedLock implements Lock {
     return true;
   }
 
-  private boolean acquireUninterruptibly(Duration limit) {
+  private static boolean uninterruptibly(Acquisition acquisition) {
     boolean interrupted = false;
     try {
       while (true) {
         try {
-          return acquire(options.waitAtMost(limit));
+          return acquisition.run();
         } catch (InterruptedException e) {
           interrupted = true;
         }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.monolock.LockLostException;
+import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
@@ -18,14 +19,17 @@ import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReadWriteLock;
 import org.junit.jupiter.api.Test;
+import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.publisher.PublisherProbe;
@@ -365,5 +369,36 @@ class StandardLockTest {
     } finally {
       distant.close().block(TIMEOUT);
     }
+  }
+
+  @Test
+  void lockOutlastsAnOverloadedLocker() throws Exception {
+    AtomicInteger refusals = new AtomicInteger();
+    LockObserver counting =
+        new LockObserver() {
+          @Override
+          public void notAcquired(
+              long id, Set<String> keys, Duration waited, int attempts, Throwable reason) {
+            refusals.incrementAndGet();
+          }
+        };
+    ReactiveLocker limited =
+        ReactiveLocker.builder(store).timer(time).maxWaiters(1).observer(counting).build();
+    assertThat(locker.acquire("hot").block(TIMEOUT)).isNotNull();
+    Disposable waiter = limited.acquire("hot").subscribe();
+    Lock view = BlockingLocker.of(limited).asLock("a");
+    FutureTask<Boolean> caller =
+        runInOtherThread(
+            () -> {
+              view.lock();
+              boolean wasHeld = isHeld();
+              view.unlock();
+              return wasHeld;
+            });
+    await().until(() -> refusals.get() > 1 || caller.isDone());
+
+    waiter.dispose();
+
+    assertThat(caller.get()).isTrue();
   }
 }

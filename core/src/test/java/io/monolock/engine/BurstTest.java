@@ -7,10 +7,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
+import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import reactor.core.publisher.Mono;
@@ -19,7 +23,9 @@ import reactor.core.scheduler.Schedulers;
 /** Acquisitions of many different keys at once do not flood the store. */
 class BurstTest {
 
+  private static final int FIRST_WINDOW = 32;
   private static final int WINDOW = 1_024;
+  private static final Duration UNTIL_WIDEST = Duration.ofMillis(300);
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
 
   private final VirtualLocker env = new VirtualLocker();
@@ -35,6 +41,8 @@ class BurstTest {
     HeldBack replies = HeldBack.reply();
     env.store.always(ACQUIRE, replies);
     List<SignalProbe<Lock>> callers = burst("key", WINDOW + 200);
+    assertThat(env.store.count(ACQUIRE)).isEqualTo(FIRST_WINDOW);
+    env.advanceTime(Duration.ofSeconds(1));
     assertThat(env.store.count(ACQUIRE)).isEqualTo(WINDOW);
 
     replies.letThrough();
@@ -52,7 +60,7 @@ class BurstTest {
     }
     SignalProbe<Lock> parked = busy.run(busy.locker.acquire("a", OPTIONS));
 
-    busy.advanceTime(Duration.ofMillis(200));
+    busy.advanceTime(Duration.ofSeconds(1));
 
     assertThat(parked.values).hasSize(1);
   }
@@ -89,6 +97,7 @@ class BurstTest {
     for (String prefix : List.of("a", "b")) {
       env.store.always(ACQUIRE, ScriptedStore.neverReplies());
       burst(prefix, WINDOW - 1);
+      env.advanceTime(UNTIL_WIDEST);
       env.store.heal(ACQUIRE);
 
       assertThat(env.run(env.locker.acquire(prefix, OPTIONS)).values).hasSize(1);
@@ -99,6 +108,7 @@ class BurstTest {
   void fullWindowFailsWaitersButDoesNotDelaySingleAttempts() {
     env.store.always(ACQUIRE, ScriptedStore.neverReplies());
     burst("key", WINDOW);
+    env.advanceTime(UNTIL_WIDEST);
     env.store.heal(ACQUIRE);
     SignalProbe<Lock> waiter =
         env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(1))));
@@ -107,5 +117,90 @@ class BurstTest {
 
     assertThat(waiter.error).isInstanceOf(LockStoreException.class);
     assertThat(env.run(env.locker.tryAcquire("b", OPTIONS)).values).hasSize(1);
+  }
+
+  /** A server that runs one command at a time. It records how long each has taken, in ms. */
+  private CallOutcome oneAtATime(long millisEach, List<Long> durations) {
+    return new CallOutcome() {
+      private long idleAt;
+
+      @Override
+      public <T> Mono<T> of(Mono<T> call) {
+        long now = env.time.now(TimeUnit.MILLISECONDS);
+        idleAt = Math.max(idleAt, now) + millisEach;
+        durations.add(idleAt - now);
+        return call.delaySubscription(Duration.ofMillis(idleAt - now), env.time);
+      }
+    };
+  }
+
+  private List<SignalProbe<Lock>> burst(int size, Function<String, Mono<Lock>> call) {
+    return IntStream.range(0, size).mapToObj(i -> env.run(call.apply("key" + i))).toList();
+  }
+
+  @Test
+  void slowStoreIsKeptBusyWithoutABacklog() {
+    List<Long> durations = new ArrayList<>();
+    env.store.always(ACQUIRE, oneAtATime(2, durations));
+
+    List<SignalProbe<Lock>> callers = burst("key", 2_000);
+    env.advanceTime(Duration.ofMillis(4_100));
+
+    assertThat(callers).allMatch(caller -> caller.value().isValid());
+    assertThat(durations).allMatch(millis -> millis < 250);
+  }
+
+  @Test
+  void stallDoesNotPassForDistance() {
+    List<Long> durations = new ArrayList<>();
+    CallOutcome server = oneAtATime(1, durations);
+    for (int i = 0; i < 1_000; i++) {
+      env.run(server.of(Mono.just("another client's work")));
+    }
+    env.store.always(ACQUIRE, server);
+
+    burst("key", 4_000);
+    env.advanceTime(Duration.ofSeconds(6));
+
+    assertThat(durations.subList(1_000 + 2 * WINDOW, durations.size()))
+        .isNotEmpty()
+        .allMatch(millis -> millis < 250);
+  }
+
+  @Test
+  void distantStoreGetsTheWidestWindow() {
+    env.store.always(ACQUIRE, ScriptedStore.repliesAfter(Duration.ofMillis(200), env.time));
+
+    burst("key", 10 * WINDOW);
+    env.advanceTime(Duration.ofSeconds(2));
+    long before = env.store.count(ACQUIRE);
+    env.advanceTime(Duration.ofMillis(600));
+
+    assertThat(env.store.count(ACQUIRE) - before).isEqualTo(3 * WINDOW);
+  }
+
+  @Test
+  void singleAttemptsInAnOutageAreThrottledAndEndInTime() {
+    env.store.always(ACQUIRE, ScriptedStore.neverReplies());
+
+    List<SignalProbe<Lock>> callers = burst(4 * WINDOW, key -> env.locker.tryAcquire(key, OPTIONS));
+    env.advanceTime(env.locker.commandTimeout().multipliedBy(2));
+
+    assertThat(env.store.count(ACQUIRE)).isLessThanOrEqualTo(3 * WINDOW);
+    assertThat(callers).noneMatch(it -> it.error(LockStoreException.class).isLimitExceeded());
+  }
+
+  @Test
+  void callsThatAnOverloadLeavesUnsentAreNeitherBusyNorAnOutage() {
+    env.store.always(ACQUIRE, oneAtATime(5, new ArrayList<>()));
+
+    List<SignalProbe<Lock>> callers = burst(WINDOW, key -> env.locker.tryAcquire(key, OPTIONS));
+    env.advanceTime(env.locker.commandTimeout().multipliedBy(2));
+
+    assertThat(callers.subList(0, 600)).allMatch(caller -> caller.value().isValid());
+    assertThat(callers)
+        .filteredOn(caller -> caller.values.isEmpty())
+        .isNotEmpty()
+        .allMatch(caller -> caller.error(LockStoreException.class).isLimitExceeded());
   }
 }

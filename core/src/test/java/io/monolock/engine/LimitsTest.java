@@ -23,7 +23,7 @@ class LimitsTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(Duration.ofSeconds(30));
 
-  private final VirtualLocker env =
+  private VirtualLocker env =
       new VirtualLocker(builder -> builder.maxWaiters(3).maxAwaitedKeySets(2).maxRequestBytes(10));
 
   private SignalProbe<Lock> waitFor(String key) {
@@ -71,11 +71,14 @@ class LimitsTest {
   }
 
   @Test
-  void freeKeysAndSingleAttemptsAreNotLimited() {
+  void smallLimitLeavesRoomForOneSingleAttempt() {
     List.of("a", "a", "b").forEach(this::waitFor);
 
-    assertThat(env.get(env.locker.acquire("free", OPTIONS)).isValid()).isTrue();
+    assertRejected(env.run(env.locker.acquire("free", OPTIONS)), "maxWaiters=3");
     assertThat(env.run(env.locker.tryAcquire("a", OPTIONS)).end).isEqualTo(SignalType.ON_COMPLETE);
+    env.store.always(ScriptedStore.StoreOperation.ACQUIRE, ScriptedStore.neverReplies());
+    assertThat(env.run(env.locker.tryAcquire("c", OPTIONS)).isPending()).isTrue();
+    assertRejected(env.run(env.locker.tryAcquire("d", OPTIONS)), "maxWaiters=3");
   }
 
   @Test
@@ -97,6 +100,7 @@ class LimitsTest {
 
   @Test
   void waitersHeldBackForStarvingWaiterAreLimited() {
+    env = new VirtualLocker(builder -> builder.maxAwaitedKeySets(2));
     env.get(env.otherLocker().acquire("b", OPTIONS));
     env.store.next(ScriptedStore.StoreOperation.ACQUIRE, HeldBack.reply());
     env.run(env.locker.acquire(List.of("a", "b"), OPTIONS));

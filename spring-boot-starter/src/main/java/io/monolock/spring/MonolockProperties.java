@@ -44,7 +44,7 @@ import reactor.util.retry.RetryBackoffSpec;
  *     yielding to other instances. Zero releases the lock after every caller.
  * @param approximatePermitOrder Whether busy semaphores trade FIFO order across instances for
  *     throughput.
- * @param maxWaiters Maximum number of waiting acquisitions per locker.
+ * @param maxWaiters Maximum number of pending acquisitions per locker.
  * @param maxAwaitedKeySets Maximum number of distinct key sets that a locker waits for.
  * @param maxRequestBytes Maximum total size of the keys and metadata of one lock request.
  * @param handOvers Zero sets monolock.turn to zero. Other values have no effect.
@@ -71,7 +71,7 @@ record MonolockProperties(
     @Nullable Duration closeTimeout,
     @DefaultValue("100ms") Duration turn,
     @DefaultValue("false") boolean approximatePermitOrder,
-    @DefaultValue("250000") int maxWaiters,
+    @DefaultValue("50000") int maxWaiters,
     @DefaultValue("25000") int maxAwaitedKeySets,
     @DefaultValue("4MB") DataSize maxRequestBytes,
     @Nullable Integer handOvers,

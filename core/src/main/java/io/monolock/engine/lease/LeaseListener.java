@@ -26,4 +26,7 @@ public interface LeaseListener {
    * @param owner the lease that had the keys, or null after a force release
    */
   void onKeysFreed(LockKeys keys, @Nullable Lease owner);
+
+  /** Reports that the load of the {@link RefreshThrottle} has fallen. */
+  void onRefreshAnswered();
 }

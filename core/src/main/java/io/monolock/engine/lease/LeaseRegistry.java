@@ -48,6 +48,7 @@ public final class LeaseRegistry {
   private final PendingReleases pendingReleases = new PendingReleases();
   private final OwnLeases ownLeases = new OwnLeases();
   private final OwnershipChecks ownershipChecks;
+  private final RefreshThrottle refreshThrottle;
 
   /** The refresh groups that have room for another member. */
   private final Map<RefreshGroup.Key, RefreshGroup> openGroups = new HashMap<>();
@@ -61,6 +62,7 @@ public final class LeaseRegistry {
     this.engine = engine;
     this.listener = listener;
     this.ownershipChecks = new OwnershipChecks(engine, this);
+    this.refreshThrottle = new RefreshThrottle(engine.timers(), listener);
   }
 
   EngineContext engine() {
@@ -76,10 +78,14 @@ public final class LeaseRegistry {
     RefreshGroup.Key key = RefreshGroup.Key.of(hold, time);
     RefreshGroup group = openGroups.get(key);
     if (group == null || group.isFull()) {
-      group = new RefreshGroup(engine, openGroups, key, hold.options());
+      group = new RefreshGroup(engine, refreshThrottle, openGroups, key, hold.options());
       openGroups.put(key, group);
     }
     return group;
+  }
+
+  public RefreshThrottle refreshThrottle() {
+    return refreshThrottle;
   }
 
   public PendingReleases pendingReleases() {

@@ -15,8 +15,9 @@ import java.util.Map;
  * <p>Most locks end before their first refresh. The first tick therefore comes from the timer
  * wheel, which cancels more cheaply than a scheduler does.
  *
- * <p>A group whose tick is off schedule, as for a retry or after a pause, refreshes its members
- * once and dissolves. They then join regular groups, which spreads them out again.
+ * <p>A group whose tick is off schedule, as for a retry, after a pause or behind the {@link
+ * RefreshThrottle}, refreshes its members once and dissolves. They then join regular groups, which
+ * spreads them out again.
  */
 final class RefreshGroup {
 
@@ -43,6 +44,7 @@ final class RefreshGroup {
   private static final int MAX_MEMBERS = 128;
 
   private final EngineContext engine;
+  private final RefreshThrottle throttle;
   private final Map<Key, RefreshGroup> openGroups;
   private final LockOptions options;
   private final List<Renewal> members = new ArrayList<>(1);
@@ -53,8 +55,13 @@ final class RefreshGroup {
 
   /** Creates an empty group, given the options of any future member. */
   RefreshGroup(
-      EngineContext engine, Map<Key, RefreshGroup> openGroups, Key key, LockOptions options) {
+      EngineContext engine,
+      RefreshThrottle throttle,
+      Map<Key, RefreshGroup> openGroups,
+      Key key,
+      LockOptions options) {
     this.engine = engine;
+    this.throttle = throttle;
     this.openGroups = openGroups;
     this.key = key;
     this.options = options;
@@ -88,12 +95,25 @@ final class RefreshGroup {
 
   private void tick() {
     List<Renewal> due = List.copyOf(members);
-    if (RefreshPolicy.isSlotStart(key.dueAt(), key.ttl()) && engine.now() <= latestTick()) {
+    boolean isAdmitted = throttle.admitsNow();
+    if (isAdmitted
+        && RefreshPolicy.isSlotStart(key.dueAt(), key.ttl())
+        && engine.now() <= latestTick()) {
       scheduleNextTick();
     } else {
       due.forEach(Renewal::leaveGroup);
     }
-    RefreshRound round = new RefreshRound(engine, options, key.hasSeveralParts(), due.size());
+    if (isAdmitted) {
+      refresh(due);
+    } else {
+      long left = due.stream().mapToLong(Renewal::remainingNanos).min().orElse(0);
+      throttle.defer(engine.now() + left - RefreshPolicy.period(key.ttl()), () -> refresh(due));
+    }
+  }
+
+  private void refresh(List<Renewal> due) {
+    RefreshRound round =
+        new RefreshRound(engine, throttle, options, key.hasSeveralParts(), due.size());
     for (Renewal member : due) {
       member.refreshIn(round);
     }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.lease;
 
+import static java.util.Objects.requireNonNull;
+
 import io.monolock.LockOptions;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
@@ -26,6 +28,7 @@ import reactor.util.context.Context;
 final class RefreshRound extends StoreCommand<Boolean> {
 
   private final EngineContext engine;
+  private final RefreshThrottle throttle;
   private final LockOptions options;
   private final boolean hasSeveralParts;
   private final long requestedAt;
@@ -35,9 +38,17 @@ final class RefreshRound extends StoreCommand<Boolean> {
   /** The indexes of the members that have neither a result nor a failure. */
   private final BitSet pending = new BitSet();
 
-  RefreshRound(EngineContext engine, LockOptions options, boolean hasSeveralParts, int capacity) {
+  private RefreshThrottle.@Nullable Sent counted;
+
+  RefreshRound(
+      EngineContext engine,
+      RefreshThrottle throttle,
+      LockOptions options,
+      boolean hasSeveralParts,
+      int capacity) {
     super(engine, Context.empty());
     this.engine = engine;
+    this.throttle = throttle;
     this.options = options;
     this.hasSeveralParts = hasSeveralParts;
     this.requestedAt = engine.now();
@@ -57,6 +68,7 @@ final class RefreshRound extends StoreCommand<Boolean> {
 
   void start() {
     if (!members.isEmpty()) {
+      counted = throttle.onSent(members.size());
       startTimeout(Duration.ofNanos(RefreshPolicy.period(options.initialTtl().toNanos())));
       send();
     }
@@ -94,6 +106,7 @@ final class RefreshRound extends StoreCommand<Boolean> {
     boolean wasPending = pending.get(index);
     pending.clear(index);
     if (failure == null) {
+      throttle.onResponse(requireNonNull(counted), index);
       member.onResponse(requestedAt, extensions.get(index).ttl(), result.extended(), wasPending);
     } else if (wasPending) {
       member.onFailure(rootCause(failure));

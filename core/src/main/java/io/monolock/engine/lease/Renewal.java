@@ -97,6 +97,10 @@ final class Renewal implements KeyedSet.Element {
     }
   }
 
+  long remainingNanos() {
+    return hold.remaining().toNanos();
+  }
+
   boolean isFailing() {
     return consecutiveFailures > 0;
   }

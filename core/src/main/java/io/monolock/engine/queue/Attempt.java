@@ -68,7 +68,10 @@ final class Attempt extends LeaseCommand<Grant> {
 
   private final @Nullable LeaseCommand<Boolean> source;
   private final AttemptThrottle throttle;
-  private final long throttleNumber;
+
+  /** Null for a parked attempt, which the throttle does not count. */
+  private final AttemptThrottle.@Nullable Sent counted;
+
   private final boolean wasFirst;
   private final long sequence;
   private final long ownLeasesMark;
@@ -102,7 +105,7 @@ final class Attempt extends LeaseCommand<Grant> {
     this.turn = plan.joins() ? place.turnSince(plan.waitingSince()) : null;
     this.source = source;
     this.throttle = queue.throttle();
-    this.throttleNumber = parked ? 0 : throttle.onAttemptStarted();
+    this.counted = parked ? null : throttle.onAttemptStarted();
     this.wasFirst = place.isFirst();
     this.sequence = queues.nextSequence();
     this.ownLeasesMark = queues.leases().ownLeases().mark();
@@ -203,8 +206,8 @@ final class Attempt extends LeaseCommand<Grant> {
    */
   void abandon(boolean withLease) {
     boolean withdrawn = withdraw();
-    if (withdrawn) {
-      throttle.acknowledge(throttleNumber, false);
+    if (withdrawn && counted != null) {
+      throttle.onWithdrawn(counted);
     }
     if (withLease) {
       if (waiter.isBoundToToken()) {
@@ -305,8 +308,8 @@ final class Attempt extends LeaseCommand<Grant> {
 
   @Override
   protected void onResponse(Grant response) {
-    if (!parked) {
-      throttle.acknowledge(throttleNumber, true);
+    if (counted != null) {
+      throttle.onResponse(counted);
       if (!hasFailed && !isExpired()) {
         engine.acquisitionLog().onResponse(response instanceof Grant.Granted);
       }
@@ -320,8 +323,8 @@ final class Attempt extends LeaseCommand<Grant> {
   @Override
   protected void onFailure(StoreFailure failure) {
     hasFailed = true;
-    if (!parked) {
-      throttle.acknowledge(throttleNumber, Failures.isErrorReply(failure));
+    if (counted != null) {
+      throttle.onFailure(counted, Failures.isErrorReply(failure));
     }
     place.onFailure(this, failure);
   }

@@ -12,10 +12,12 @@ import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.multikey.PartSequence;
+import io.monolock.engine.queue.WaitLimits.Priority;
 import io.monolock.engine.runtime.EnclosingScope;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
+import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -59,6 +61,7 @@ final class Call implements Subscription, PartSequence.Caller {
   private final CoreSubscriber<? super Lock> subscriber;
 
   private State state = State.NEW;
+  private Priority priority;
   private long startedAt;
   private long arrival;
   private int attempts;
@@ -89,6 +92,9 @@ final class Call implements Subscription, PartSequence.Caller {
     this.emptyIfBusy = emptyIfBusy;
     this.handleFactory = handleFactory;
     this.subscriber = subscriber;
+    EnclosingLocks around = EnclosingLocks.of(acquisition.context());
+    this.priority =
+        singleAttempt || (around != null && around.isHeld()) ? Priority.HIGH : Priority.NORMAL;
   }
 
   @Override
@@ -127,6 +133,10 @@ final class Call implements Subscription, PartSequence.Caller {
   @Override
   public boolean isSingleAttempt() {
     return singleAttempt;
+  }
+
+  Priority priority() {
+    return priority;
   }
 
   boolean isDelivered() {
@@ -180,6 +190,15 @@ final class Call implements Subscription, PartSequence.Caller {
     if (state != State.NEW) {
       return;
     }
+    engine.observer().asked(id(), keys(), acquisition.options(), acquisition.context());
+    if (priority == Priority.NORMAL && queues.isAwaited(acquisition.parts())) {
+      priority = Priority.LOW;
+    }
+    LockStoreException overload = queues.tryAddCall(this);
+    if (overload != null) {
+      refuse(overload);
+      return;
+    }
     state = State.PENDING;
     startedAt = engine.now();
     arrival = queues.nextSequence();
@@ -188,9 +207,15 @@ final class Call implements Subscription, PartSequence.Caller {
     } else {
       waiter = newRequest(acquisition);
     }
-    queues.onCallStarted(this);
-    engine.observer().asked(id(), keys(), acquisition.options(), acquisition.context());
     enqueue();
+  }
+
+  private void refuse(LockStoreException overload) {
+    state = State.FAILED;
+    engine.observer().notAcquired(id(), keys(), Duration.ZERO, 0, overload);
+    engine
+        .lock()
+        .afterUnlock(() -> queues.limits().signalRefusal(callbacks, () -> emitFailure(overload)));
   }
 
   private void enqueue() {

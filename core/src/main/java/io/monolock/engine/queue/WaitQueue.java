@@ -53,6 +53,7 @@ final class WaitQueue implements OverlappingQueue {
   private final LockKeys keys;
   private final @Nullable String token;
   private final boolean singleAttempt;
+  private final AttemptThrottle firstAttempts;
 
   /** By arrival, so that a waiter that joins again gets its old position. */
   private final NavigableMap<Long, Waiter> waiters = new TreeMap<>();
@@ -66,7 +67,7 @@ final class WaitQueue implements OverlappingQueue {
   private @Nullable WaitStrategy permit;
   private @Nullable WaitStrategy reader;
 
-  /** The waiters that could not be served at once, and so count toward the {@link WaitLimits}. */
+  /** The waiters that could not be served at once. With any, the keys count as awaited. */
   private int admittedWaiters;
 
   /** The arrival up to which {@link #markWaiting} has visited the waiters. */
@@ -98,6 +99,7 @@ final class WaitQueue implements OverlappingQueue {
     this.keys = first.keys();
     this.token = first.call().suppliedToken();
     this.singleAttempt = first.call().isSingleAttempt();
+    this.firstAttempts = queues.firstAttempts(first.call().priority());
     this.movedAt = engine.now();
     this.handOff = new LocalHandOff(this, timeSlice);
     this.defaultLock = new DefaultLockStrategy(this, timeSlice);
@@ -121,7 +123,7 @@ final class WaitQueue implements OverlappingQueue {
   }
 
   AttemptThrottle throttle() {
-    return queues.throttle(lastResponse.isNone());
+    return lastResponse.isNone() ? firstAttempts : queues.retries();
   }
 
   WaitStrategy strategyOf(Waiter waiter) {
@@ -164,6 +166,11 @@ final class WaitQueue implements OverlappingQueue {
   /** Returns whether an attempt is in flight, or delayed by other attempts in flight. */
   boolean isAwaitingStore() {
     return (!places.isEmpty() && places.first().isInFlight()) || throttle().isDeferred(this);
+  }
+
+  /** Returns whether the attempt is delayed by others, to which the store has kept responding. */
+  boolean isOverloadedSince(long time) {
+    return throttle().isDeferred(this) && throttle().isStoreRespondingSince(time);
   }
 
   /**
@@ -252,9 +259,9 @@ final class WaitQueue implements OverlappingQueue {
     advance();
   }
 
-  /** Counts a waiter toward the locker's limits, or returns the error if there is no room. */
+  /** Admits a waiter, or returns the error if the locker cannot wait for another key set. */
   @Nullable LockStoreException tryAdmitWaiter() {
-    LockStoreException error = queues.limits().tryAdd(keys, admittedWaiters == 0);
+    LockStoreException error = isContended() ? null : queues.limits().tryAddKeySet(keys);
     if (error == null) {
       admittedWaiters++;
     }
@@ -263,7 +270,9 @@ final class WaitQueue implements OverlappingQueue {
 
   void onAdmittedWaiterLeft() {
     admittedWaiters--;
-    queues.limits().remove(admittedWaiters == 0);
+    if (!isContended()) {
+      queues.limits().removeKeySet();
+    }
   }
 
   /** Notifies the waiters that hoped to share the keys with the head that they have to wait. */
@@ -348,14 +357,15 @@ final class WaitQueue implements OverlappingQueue {
     long deferredUntil = deferToOverlappingQueues(head, now);
     if (deferredUntil > now) {
       places.all().forEach(place -> place.schedule().postponeUntil(deferredUntil));
+      giveUpInheritedTurns();
       return true;
     }
     for (Place place = places.firstDue(now); place != null; place = places.firstDue(now)) {
-      AttemptThrottle throttle = throttle();
-      if ((!singleAttempt || isContended()) && !throttle.admitOrDefer(this)) {
-        if (throttle.isStoreUnreachable()) {
-          head.startWaiting();
-        }
+      // The one repetition of a single attempt takes the place of the original.
+      boolean isRepetition = singleAttempt && !isContended() && place.hasAttempted();
+      if (!isRepetition && !throttle().admitOrDefer(this)) {
+        head.onThrottled();
+        giveUpInheritedTurns();
         return false;
       }
       if (!place.schedule().isUncounted()) {
@@ -367,6 +377,15 @@ final class WaitQueue implements OverlappingQueue {
       place.parkIfDue(now);
     }
     return true;
+  }
+
+  /** Only an attempt moves an entry back, and meanwhile it would block the waiters behind it. */
+  private void giveUpInheritedTurns() {
+    for (Place place : List.copyOf(places.all())) {
+      if (!place.isInFlight() && strategyOf(place.waiter()).isFifo() && place.lacksEntry()) {
+        place.leaveStoreQueue();
+      }
+    }
   }
 
   void startAttempt(Place place, @Nullable LeaseCommand<Boolean> source) {
@@ -385,9 +404,8 @@ final class WaitQueue implements OverlappingQueue {
 
   private void setAttemptTimer() {
     long time = places.nextAttemptAt();
-    if (time != Nanos.NEVER && (attemptTimer == null || !attemptTimer.isDueBy(time))) {
-      engine.timers().cancel(attemptTimer);
-      attemptTimer = engine.timers().at(time, this::advance);
+    if (time != Nanos.NEVER) {
+      attemptTimer = engine.timers().by(time, attemptTimer, this::advance);
     }
   }
 

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.monolock.Lock;
 import io.monolock.LockActivity;
+import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.Lease;
@@ -44,7 +45,9 @@ public final class WaitQueues implements LeaseListener {
   private final RecentSlices recentSlices = new RecentSlices();
   private final RecentContention recentContention = new RecentContention();
 
-  // Separate throttles, so that retries for busy keys do not delay requests for free keys.
+  // Separate throttles, so that retries for busy keys do not delay requests for free keys, and
+  // neither delay single attempts and the nested calls of holders.
+  private final AttemptThrottle highPriorityAttempts;
   private final AttemptThrottle firstAttempts;
   private final AttemptThrottle retries;
 
@@ -66,8 +69,9 @@ public final class WaitQueues implements LeaseListener {
     this.approximatePermitOrder = approximatePermitOrder;
     this.limits = limits;
     this.fairView = new FairView(engine.store());
-    this.firstAttempts = new AttemptThrottle(engine.timers());
-    this.retries = new AttemptThrottle(engine.timers());
+    this.highPriorityAttempts = new AttemptThrottle(engine.timers(), leases.refreshThrottle());
+    this.firstAttempts = new AttemptThrottle(engine.timers(), leases.refreshThrottle());
+    this.retries = new AttemptThrottle(engine.timers(), leases.refreshThrottle());
   }
 
   EngineContext engine() {
@@ -106,8 +110,12 @@ public final class WaitQueues implements LeaseListener {
     return recentContention;
   }
 
-  AttemptThrottle throttle(boolean firstAttempt) {
-    return firstAttempt ? firstAttempts : retries;
+  AttemptThrottle firstAttempts(WaitLimits.Priority priority) {
+    return priority == WaitLimits.Priority.HIGH ? highPriorityAttempts : firstAttempts;
+  }
+
+  AttemptThrottle retries() {
+    return retries;
   }
 
   /** Returns an increasing number that orders calls and attempts more finely than the clock. */
@@ -145,18 +153,35 @@ public final class WaitQueues implements LeaseListener {
     return pending.stream().flatMap(call -> engine.lock().call(call::activity).stream()).toList();
   }
 
-  void onCallStarted(Call call) {
-    pending.add(call);
+  /** Tracks a call and returns null, or returns the error if there is no room for it. */
+  @Nullable LockStoreException tryAddCall(Call call) {
+    LockStoreException overload = limits.tryAddCall(call.keys(), call.priority());
+    if (overload == null) {
+      pending.add(call);
+    }
+    return overload;
   }
 
   void onCallEnded(Call call) {
     pending.remove(call);
+    limits.removeCall(call.priority());
   }
 
   // Queues
 
   public int size() {
     return queues.size();
+  }
+
+  /** Returns whether a call for these key sets would queue behind another one. */
+  boolean isAwaited(List<LockKeys> parts) {
+    for (LockKeys part : parts) {
+      WaitQueue queue = queues.get(part);
+      if (queue != null && queue.head() != null) {
+        return true;
+      }
+    }
+    return false;
   }
 
   WaitQueue queueFor(Waiter waiter) {
@@ -168,6 +193,7 @@ public final class WaitQueues implements LeaseListener {
   void onRetired(WaitQueue queue) {
     queues.remove(queue.keys(), queue);
     arbiter.remove(queue);
+    highPriorityAttempts.remove(queue);
     firstAttempts.remove(queue);
     retries.remove(queue);
   }
@@ -188,6 +214,13 @@ public final class WaitQueues implements LeaseListener {
   @Nullable Duration retryAfter(LockKeys keys) {
     WaitQueue queue = queues.get(keys);
     return queue == null ? null : queue.lastResponse().retryAfter(engine.now());
+  }
+
+  @Override
+  public void onRefreshAnswered() {
+    highPriorityAttempts.scheduleResume();
+    firstAttempts.scheduleResume();
+    retries.scheduleResume();
   }
 
   // Released keys

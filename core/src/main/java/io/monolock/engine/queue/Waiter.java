@@ -40,11 +40,14 @@ final class Waiter implements PartSequence.Request {
   /** Whether the last attempt failed, so that the waiter needs the store and not the keys. */
   private boolean waitsAfterFailure;
 
-  /** Whether the waiter counts toward the {@link WaitLimits}. */
+  /** Whether the waiter could not be served at once. */
   private boolean admitted;
 
   /** For a single attempt, the mark of this locker's releases that were pending at its start. */
   private long earlierReleases = PendingReleases.NONE;
+
+  /** For a single attempt that the throttle has delayed, until when it may still be sent. */
+  private long sendBy = Nanos.NEVER;
 
   private @Nullable WaitQueue queue;
   private @Nullable RetryDriver retryDriver;
@@ -138,9 +141,28 @@ final class Waiter implements PartSequence.Request {
     timeout = engine.timers().at(time, () -> giveUp(null));
   }
 
+  /**
+   * Keeps a delayed single attempt within its two command timeouts. The last quarter is left for
+   * the response, or an overloaded locker would send each attempt just too late.
+   */
+  void onThrottled() {
+    if (call.isSingleAttempt() && timeout == null) {
+      sendBy = Math.max(requestedAt + 3 * timeForResponse(), call.storeRetryDeadline());
+      giveUpAt(sendBy);
+    }
+  }
+
+  private long timeForResponse() {
+    return Nanos.of(engine.commandTimeout()) / 2;
+  }
+
   void countAttempt() {
     attempts++;
     call.countAttempt();
+    if (sendBy != Nanos.NEVER) {
+      giveUpAt(sendBy + timeForResponse());
+      sendBy = Nanos.NEVER;
+    }
   }
 
   /** Records that the waiter cannot be served at once. */
@@ -341,7 +363,12 @@ final class Waiter implements PartSequence.Request {
     }
     boolean neverAttempted = attempts == 0 && !current.isAwaitingStore();
     boolean earlierWaitersWereServed = response.receivedAt() >= requestedAt;
-    return neverAttempted || earlierWaitersWereServed ? notAcquired(null) : storeTimeout();
+    if (neverAttempted || earlierWaitersWereServed) {
+      return notAcquired(null);
+    }
+    return current.isOverloadedSince(requestedAt)
+        ? LockStoreException.overloaded(call.keys().asSet(), call.waited())
+        : storeTimeout();
   }
 
   private LockException storeTimeout() {

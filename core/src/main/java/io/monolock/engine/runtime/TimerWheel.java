@@ -72,6 +72,15 @@ public final class TimerWheel {
     return place(new Timeout(time, task, false), now());
   }
 
+  /** Returns the task's pending timeout if it is due by that time, and otherwise replaces it. */
+  public Timeout by(long time, @Nullable Timeout pending, Runnable task) {
+    if (pending != null && pending.isDueBy(time)) {
+      return pending;
+    }
+    cancel(pending);
+    return at(time, task);
+  }
+
   public Timeout after(Duration delay, Runnable task) {
     long now = now();
     return place(new Timeout(Nanos.after(now, delay), task, false), now);

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.monolock.engine.runtime;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+/**
+ * Decides how many commands may be in flight: as many as the store answers with little queueing. A
+ * longer queue in the store would end in timeouts, whose retries and cleanups add to it. Times are
+ * in nanoseconds.
+ *
+ * <p>A command's <em>load</em> is the number in flight once it is sent. By Little's law, its load
+ * divided by its duration is the pace of the store.
+ */
+public final class PaceWindow {
+
+  private static final int INITIAL = 32;
+
+  /** So few that their duration is close to the round trip, even on a slow store. */
+  private static final int MIN = 8;
+
+  /** The queueing that is allowed beyond two round trips; a tenth of a quorum's member timeout. */
+  private static final long MAX_QUEUEING = MILLISECONDS.toNanos(50);
+
+  private final int max;
+  private int size = INITIAL;
+  private long roundTrip;
+  private long roundTripRaisedAt = Long.MIN_VALUE;
+
+  public PaceWindow(int max) {
+    this.max = max;
+  }
+
+  /**
+   * Returns the size after a time without any outcome. Silence says nothing about the pace, and one
+   * silent cluster node must not keep commands from the others, so it widens the window.
+   */
+  public int size(long silence) {
+    return (int) Math.min(max, (long) size << Math.min(silence / patience(), Integer.SIZE));
+  }
+
+  /** Returns how long an outcome may take before it counts as late. */
+  public long patience() {
+    return 2 * roundTrip + MAX_QUEUEING;
+  }
+
+  public void onResponse(long load, long sentAt, long now) {
+    long took = now - sentAt;
+    if (took < roundTrip) {
+      roundTrip = took;
+    } else if (load <= MIN && sentAt >= roundTripRaisedAt) {
+      // One step for each round trip, so that a single stall does not pass for distance.
+      roundTrip = Math.min(took, patience());
+      roundTripRaisedAt = now;
+    }
+    size = took <= patience() ? Math.max(size, fitting(load, took)) : shrunk(load, took);
+  }
+
+  /** A prompt failure may not have reached the store, and so shows no pace. */
+  public void onFailure(long load, long took) {
+    size = took <= patience() ? size : shrunk(load, took);
+  }
+
+  private int shrunk(long load, long took) {
+    return Math.min(size, fitting(load, took));
+  }
+
+  private int fitting(long load, long took) {
+    return (int) Math.max(MIN, Math.min(max, load * patience() / Math.max(1, took)));
+  }
+}
