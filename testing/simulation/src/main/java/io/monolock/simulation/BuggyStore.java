@@ -132,6 +132,9 @@ final class BuggyStore extends DelegatingLockStore {
   @Override
   public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
     Mono<Boolean> extended = store.extend(keys, token, ttl);
+    if (bug == InjectedBug.REFRESHES_ARE_CROWDED_OUT) {
+      return extended.delaySubscription(ttl, timer);
+    }
     return bug == InjectedBug.EXTENDED_IS_FREED
         ? extended.flatMap(owned -> store.release(keys, token, Duration.ZERO).thenReturn(owned))
         : extended;

@@ -109,6 +109,8 @@ enum InjectedBug {
   WAKE_UPS_NEVER_STOP("SemaphoreLoad: too many commands"),
   /** One of the slots is never granted. */
   SLOT_STAYS_BUSY("EveryCallIsServed: "),
+  /** Refreshes wait for longer than the lock lasts. */
+  REFRESHES_ARE_CROWDED_OUT("HeldLockSurvives: "),
   OVERDUE_THROWS("Thrown: IllegalStateException");
 
   static final Duration SHORT = Duration.ofMillis(50);

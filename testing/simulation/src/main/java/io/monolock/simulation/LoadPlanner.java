@@ -309,6 +309,7 @@ final class LoadPlanner {
     Swarm swarm =
         Swarm.forLoad(
             catalog,
+            1,
             latencies.size(),
             keys,
             new Link.Latency(farthest, farthest, 0, 1, false),
@@ -324,7 +325,8 @@ final class LoadPlanner {
             clearsBy,
             keys,
             nests,
-            isSteady);
+            isSteady,
+            0);
     return new Plan(seed, swarm, List.copyOf(work), List.copyOf(faults), load);
   }
 }

@@ -29,6 +29,11 @@ record Plan(
   }
 
   static Plan of(long seed, Catalog catalog) {
+    List<Flood> floods = catalog.values(Flood.class);
+    SeededRandom floodRandom = new SeededRandom(Long.rotateLeft(seed, 32));
+    if (!floods.isEmpty() && floodRandom.oneIn(100)) {
+      return floodRandom.pick(floods).plan(seed, catalog, floodRandom);
+    }
     List<Workload> workloads = catalog.values(Workload.class);
     SeededRandom loadRandom = new SeededRandom(Long.reverse(seed));
     if (!workloads.isEmpty() && loadRandom.oneIn(8)) {

@@ -113,6 +113,8 @@ final class SimulationRun {
             tolerated);
     for (int i = 0; i < swarm.servers(); i++) {
       Server server = new Server(world, checker, "server" + (i + 1), random.rate(), random.split());
+      Load load = plan.load();
+      server.limitPace(load == null ? 0 : load.serviceTime());
       if (bug == InjectedBug.WRITES_ARE_LOST) {
         server.loseEveryNthWrite(20);
       }

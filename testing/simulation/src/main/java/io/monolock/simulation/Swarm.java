@@ -120,9 +120,10 @@ record Swarm(
         random.some(Duration.ZERO, millis(2), millis(30), millis(300), millis(3_000)));
   }
 
-  /** Returns one server with notifications, for callers that bring their own options. */
+  /** Returns servers with notifications, for callers that bring their own options. */
   static Swarm forLoad(
       Catalog catalog,
+      int servers,
       int processes,
       int keys,
       Link.Latency latency,
@@ -130,7 +131,7 @@ record Swarm(
       Parking parking) {
     return new Swarm(
         catalog,
-        1,
+        servers,
         processes,
         keys,
         new SimulatedStore.Capabilities(true, true, false, false, keys > 1),

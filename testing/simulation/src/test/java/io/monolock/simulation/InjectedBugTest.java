@@ -35,6 +35,7 @@ class InjectedBugTest {
     return switch (bug) {
       case WAKE_UPS_ARE_LOST, ATTEMPTS_ARE_SLOW -> load != null;
       case WAKE_UPS_NEVER_STOP -> load != null && load.hold() > Duration.ofSeconds(2).toNanos();
+      case REFRESHES_ARE_CROWDED_OUT -> load != null && load.serviceTime() > 0;
       case PROCESSES_SHARE_EQUALLY -> load != null && load.isSteady();
       case SLOT_STAYS_BUSY -> load != null && load.keys() > 1;
       case RECOVERY_IS_SLOW -> load != null && load.clearsBy() < load.duration();

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
@@ -67,6 +68,17 @@ class SimulationTest {
     Predicate<String> tolerated = signature -> Objects.equals(known.get(signature), seed);
     assertThat(SimulationRun.run(Plan.of(seed), false, tolerated, InjectedBug.NONE).violation())
         .isNull();
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  @Tag("thorough")
+  void heldLocksSurviveAFlood(Flood flood) {
+    for (long seed = 1; seed <= 4; seed++) {
+      Plan plan = flood.plan(seed, Catalog.of(seed), new SeededRandom(seed));
+      assertThat(SimulationRun.run(plan, false, any -> false, InjectedBug.NONE).violation())
+          .isNull();
+    }
   }
 
   @Test

@@ -71,7 +71,13 @@ public final class Checker implements StoreListener {
       SimulatedStore.Capabilities capabilities,
       boolean readsTokens,
       String kind,
-      @Nullable Load load) {}
+      @Nullable Load load) {
+
+    /** Returns whether calls arrive faster than the servers can run their commands. */
+    boolean isFlood() {
+      return load != null && load.serviceTime() > 0;
+    }
+  }
 
   /**
    * Creates a checker with an empty history.
@@ -126,9 +132,14 @@ public final class Checker implements StoreListener {
     if (load == null) {
       return Stream.empty();
     }
+    Invariant survival = new HeldLockSurvives(checker);
+    if (checker.settings.isFlood()) {
+      return Stream.of(survival);
+    }
     return load.keys() > 1
-        ? Stream.of(new EveryCallIsServed(checker, load))
+        ? Stream.of(survival, new EveryCallIsServed(checker, load))
         : Stream.of(
+            survival,
             new IdleCapacity(checker, load),
             new Throughput(checker, load),
             new BacklogClears(checker, load),

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param keys the number of keys, each in a different slot
  * @param nests whether a caller nests locks against the order of the slots
  * @param isSteady whether callers loop on a semaphore that keeps granting permits at an even rate
+ * @param serviceTime how long a server is busy with each command; zero unless the load is a flood
  */
 public record Load(
     List<Long> latencies,
@@ -27,7 +28,8 @@ public record Load(
     long clearsBy,
     int keys,
     boolean nests,
-    boolean isSteady) {
+    boolean isSteady,
+    long serviceTime) {
 
   /** Returns how long a key takes to change processes: two round trips, and the wake-up gap. */
   public static long switchTime(List<Long> latencies) {

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The head of a wait queue does not keep waiting for free keys. If its own locker freed them, it
  * gets them after yielding to other processes and a few round trips. While notifications work, it
- * gets them within {@link Load#idleBound}, and otherwise after its retry backoff at the latest.
+ * gets them within {@link Load#idleBound}, and otherwise after its retry backoff at the latest. A
+ * flood makes waiters queue for the servers instead.
  */
 final class NoIdleWaiter extends Invariant {
 
@@ -142,6 +143,7 @@ final class NoIdleWaiter extends Invariant {
   void tick() {
     waiting.removeIf(call -> call.isOver() || call.hasLock() || call.instance.process().isDead());
     if (checker.settings.tightTimeouts()
+        || checker.settings.isFlood()
         || checker.settings.isNew()
         || checker.dataLosses.mayExcludeMembers(checker.world.now())) {
       return;

@@ -141,7 +141,8 @@ public final class Connection implements Keyspace.Tracker {
       lastRequest = Math.max(lastRequest, world.now());
       execute(call, sentGeneration);
     } else {
-      lastRequest = Math.max(lastRequest, link.arrival(this, true));
+      lastRequest =
+          link.server.finishTime(call.request, Math.max(lastRequest, link.arrival(this, true)));
       world.schedule(lastRequest, () -> 0, World.Role.NONE, () -> execute(call, sentGeneration));
     }
   }

@@ -60,6 +60,8 @@ public final class Server {
   private boolean hasAllScripts = true;
 
   private long commands;
+  private long serviceTime;
+  private long busyUntil;
   private long stepMicros = 1_700_000_000_000_000L;
   private int run = 1;
   private long confirmedAt = -1;
@@ -91,6 +93,20 @@ public final class Server {
   public void age(long nanos) {
     String marker = (stepMicros - nanos / 1_000) + " " + replicationId();
     keyspace.put(ScriptSender.MARKER, Value.string(marker, Value.NO_EXPIRY));
+  }
+
+  /** Makes each command keep the server busy for this many nanoseconds. */
+  public void limitPace(long nanosPerCommand) {
+    serviceTime = nanosPerCommand;
+  }
+
+  /** Returns when a request that arrives at the given time has been executed. */
+  long finishTime(Request request, long arrival) {
+    if (serviceTime == 0) {
+      return arrival;
+    }
+    busyUntil = Math.max(busyUntil, arrival) + serviceTime * request.commands().size();
+    return busyUntil;
   }
 
   /** Returns a view of its locks and queues. */
