@@ -4,6 +4,7 @@ package io.monolock.spring.aop;
 import io.monolock.LockOptions;
 import io.monolock.spring.Locked;
 import io.monolock.spring.Locked.OnBusy;
+import io.monolock.spring.properties.PropertyUnits;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -12,8 +13,6 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.function.UnaryOperator;
-import java.util.regex.Pattern;
-import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.annotation.MergedAnnotation;
 
 /** The options that an annotation sets. All other options keep the locker's defaults. */
@@ -119,8 +118,6 @@ final class LockSettings {
 
   private static final class Parser {
 
-    private static final Pattern NUMBER = Pattern.compile("[+-]?\\d+");
-
     final List<UnaryOperator<LockOptions>> settings = new ArrayList<>();
     final Set<String> given = new HashSet<>();
     private final MergedAnnotation<Locked> locked;
@@ -141,26 +138,9 @@ final class LockSettings {
     void duration(String attribute, BiFunction<LockOptions, Duration, LockOptions> option) {
       String text = resolver.apply(locked.getString(attribute));
       if (!text.isEmpty()) {
-        Duration value = duration(attribute, text);
+        Duration value = PropertyUnits.parse(attribute, text);
         given.add(attribute);
         settings.add(options -> option.apply(options, value));
-      }
-    }
-
-    private static Duration duration(String attribute, String text) {
-      try {
-        Duration value = DurationStyle.detectAndParse(text);
-        if (!value.isZero() && NUMBER.matcher(text).matches()) {
-          throw new IllegalArgumentException("the unit is missing");
-        }
-        return value;
-      } catch (IllegalArgumentException e) {
-        throw new IllegalArgumentException(
-            attribute
-                + " must be a duration with a unit, like 10s, 500ms or PT10S, was "
-                + text
-                + ". Write a whole number directly followed by ms, s, m, h or d.",
-            e);
       }
     }
 

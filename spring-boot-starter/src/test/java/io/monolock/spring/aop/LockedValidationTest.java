@@ -466,15 +466,9 @@ class LockedValidationTest {
   @Test
   void invalidOptionValueIsRejected() {
     assertRejected(
-        InvalidDuration.class,
-        "work()",
-        "ttl must be a duration with a unit, like 10s",
-        "was soon");
+        InvalidDuration.class, "work()", "ttl must be a time with a unit, like 30s", "was soon");
     assertRejected(
-        DurationWithoutUnit.class,
-        "work()",
-        "ttl must be a duration with a unit, like 10s",
-        "was 30");
+        DurationWithoutUnit.class, "work()", "ttl must be a time with a unit, like 30s", "was 30");
     assertRejected(DurationOutOfRange.class, "work()", "ttl must be between 10 ms and 365 days");
     assertRejected(BadFlag.class, "work()", "fenced must be true or false, was 2 values");
   }
