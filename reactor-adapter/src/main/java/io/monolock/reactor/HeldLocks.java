@@ -57,13 +57,20 @@ final class HeldLocks {
     return innermostFirst.stream().map(ScopeLock::lock).filter(lock -> lock.keys().contains(key));
   }
 
-  /** Returns a locker's valid locks on a key, innermost first. */
+  /** Returns how many scopes in a row, from the innermost, reuse the keys of another. */
+  long reentries() {
+    return innermostFirst.stream()
+        .takeWhile(scope -> NestedLock.isNested(scope.lock) && scope.lock.isValid())
+        .count();
+  }
+
+  /** Returns a locker's innermost valid lock on a key. */
   @SuppressWarnings("ReferenceEquality") // lockers are compared by identity
-  List<Lock> validOn(String key, ReactiveLocker locker) {
+  Optional<Lock> validOn(String key, ReactiveLocker locker) {
     return innermostFirst.stream()
         .filter(scope -> scope.locker == locker && scope.lock.keys().contains(key))
         .map(ScopeLock::lock)
         .filter(Lock::isValid)
-        .toList();
+        .findFirst();
   }
 }

@@ -46,19 +46,18 @@ final class Nesting {
     Map<Lock, Set<String>> held = new LinkedHashMap<>();
     Set<String> missing = new TreeSet<>();
     for (String key : keys) {
-      List<Lock> enclosing = flow.validOn(key, locker);
-      if (enclosing.size() > MAX_REENTRIES) {
-        throw new IllegalStateException(
-            "Cannot reenter the lock on "
-                + LockKeys.shown(List.of(key))
-                + " more than "
-                + MAX_REENTRIES
-                + " times. Lock it once around the recursion.");
-      }
-      Optional<Lock> lock = enclosing.stream().findFirst().map(it -> NestedLock.holder(it, key));
+      Optional<Lock> lock = flow.validOn(key, locker).map(found -> NestedLock.holder(found, key));
       lock.map(found -> held.computeIfAbsent(found, first -> new TreeSet<>()))
           .orElse(missing)
           .add(key);
+    }
+    if (!held.isEmpty() && flow.reentries() >= MAX_REENTRIES) {
+      throw new IllegalStateException(
+          "Cannot reenter the lock on "
+              + LockKeys.shown(keys)
+              + ": reentered scopes can be nested only "
+              + MAX_REENTRIES
+              + " deep. Lock the keys once around the recursion.");
     }
     List<Part> parts = new ArrayList<>();
     held.forEach((lock, some) -> parts.add(new Part(lock, Set.copyOf(some))));

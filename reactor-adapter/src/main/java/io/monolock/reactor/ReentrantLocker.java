@@ -46,8 +46,8 @@ import reactor.core.publisher.Mono;
  *
  * <p>Concurrent nested scopes do not exclude each other. A shared scope can nest in any lock. An
  * exclusive scope inside a shared one fails with {@link IllegalStateException}, because two such
- * upgrades would deadlock. A key can be reentered 100 levels deep, and a deeper scope fails in the
- * same way.
+ * upgrades would deadlock. Reentered scopes can be nested 100 levels deep, and a deeper scope fails
+ * in the same way.
  *
  * <h2>Some keys are held</h2>
  *

@@ -49,7 +49,7 @@ class DeepNestingTest {
     SignalProbe<String> call = env.run(nested(level -> "a", depth, workOf(0)));
 
     assertThat(call.error(IllegalStateException.class))
-        .hasMessageContaining("[a] more than 100 times");
+        .hasMessageContainingAll("[a]", "only 100 deep");
     assertThat(env.isFree("a")).isTrue();
   }
 
@@ -64,6 +64,17 @@ class DeepNestingTest {
 
     assertThat(heldAtCancellation[0]).isEqualTo(depth);
     assertThat(heldKeys(depth)).isZero();
+  }
+
+  @Test
+  void reentriesOfDifferentKeysCountTogether() {
+    List<String> keys = IntStream.rangeClosed(1, 10).mapToObj(i -> "key" + i).toList();
+    Mono<String> reentries = nested(level -> keys.get(level % 10), 600, workOf(0));
+
+    SignalProbe<String> call = env.run(locker.withLock(keys, reentries));
+
+    assertThat(call.error(IllegalStateException.class)).hasMessageContaining("only 100 deep");
+    assertThat(heldKeys(10)).isZero();
   }
 
   private Flux<String> nestedStreams(int depth) {
