@@ -222,8 +222,9 @@ public final class LockOptions {
   /**
    * Sets how long a single attempt waits for an answer from the store, so that a short outage does
    * not skip a scheduled job. Transient store errors are retried with the {@linkplain #retry(Retry)
-   * retry spec}, and a busy lock still ends the call at once. Acquisitions that wait for the lock
-   * are limited by {@link #waitAtMost(Duration)} alone.
+   * retry spec}, and a busy lock or an {@linkplain LockStoreException#isLimitExceeded exceeded
+   * limit} still ends the call at once. Acquisitions that wait for the lock are limited by {@link
+   * #waitAtMost(Duration)} alone.
    *
    * <p>With {@link #holdAtLeast(Duration)}, the limit is at most half of that time and half of the
    * TTL. A later attempt could miss the key of an instance that has run the job.

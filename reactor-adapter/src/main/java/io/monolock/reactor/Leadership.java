@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.reactor;
 
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
 import io.monolock.Lock;
 import io.monolock.LockException;
 import io.monolock.LockLostException;
@@ -10,6 +12,8 @@ import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -20,6 +24,7 @@ import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
+import reactor.util.retry.Retry;
 
 /**
  * Elects one application instance to run a consumer, a projection or a scheduled job.
@@ -60,6 +65,7 @@ public final class Leadership {
   public record Change(Status status, Optional<LockException> reason) {}
 
   private static final Duration LONGEST_WAIT = Duration.ofDays(365);
+  private static final Duration OVERLOAD_PAUSE = Duration.ofMillis(100);
 
   private final ReactiveLocker locker;
   private final String key;
@@ -231,7 +237,8 @@ public final class Leadership {
    * <p>The result fails with the job's error, {@link LockLostException}, {@link
    * LockerClosedException} or {@link LockStoreException}. After a store error, this instance has
    * not run the job and waits for its next tick. Set {@link LockOptions#waitForStore(Duration)} to
-   * run the job through a short outage.
+   * run the job through a short outage. A refusal by an overloaded locker is retried for up to half
+   * of the minimum hold or the TTL.
    *
    * <p>The job runs on the locker's {@code publishOn} scheduler, with the lock as its {@link
    * CurrentLock}. Do not use {@link #whileLeader} on the same key: the leader's lock would make
@@ -247,8 +254,12 @@ public final class Leadership {
   public <T> Mono<T> oncePer(Duration period, Mono<T> job) {
     Objects.requireNonNull(job, "job");
     LockOptions held = options.waitAtMost(Duration.ZERO).holdAtLeast(holdAtLeast(period));
+    // A later attempt could miss the key of an instance that has run the job.
+    Duration limit =
+        Collections.min(List.of(held.holdAtLeast(), held.ttl())).dividedBy(2).minus(OVERLOAD_PAUSE);
     return Mono.defer(
         () -> {
+          long startedAt = timer.now(NANOSECONDS);
           AtomicBoolean begun = new AtomicBoolean();
           return locker
               .withLock(
@@ -258,6 +269,15 @@ public final class Leadership {
                     begun.set(true);
                     return job.contextWrite(HeldLocks.with(locker, lock));
                   })
+              .retryWhen(
+                  Retry.fixedDelay(Long.MAX_VALUE, OVERLOAD_PAUSE)
+                      .scheduler(timer)
+                      .filter(
+                          error ->
+                              !begun.get()
+                                  && error instanceof LockStoreException e
+                                  && e.isLimitExceeded()
+                                  && timer.now(NANOSECONDS) - startedAt < limit.toNanos()))
               .onErrorResume(
                   LockNotAcquiredException.class,
                   notAcquired -> begun.get() ? Mono.error(notAcquired) : Mono.empty());

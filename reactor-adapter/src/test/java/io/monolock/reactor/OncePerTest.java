@@ -9,7 +9,11 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import io.monolock.test.DroppedSignals;
@@ -163,5 +167,27 @@ class OncePerTest {
     Leadership holdsForWholePeriod = Leadership.of(env.locker, "a", OPTIONS.holdAtLeast(PERIOD));
     assertThatThrownBy(() -> holdsForWholePeriod.oncePer(PERIOD, Mono.empty()))
         .hasMessage("holdAtLeast must be shorter than the period of PT1M, was PT1M");
+  }
+
+  @Test
+  void refusalByAnOverloadedLockerIsRetried() {
+    LockStore slow =
+        new DelegatingLockStore(env.memory) {
+          @Override
+          public Mono<Grant> acquire(
+              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+            return super.acquire(keys, token, metadata, ttl, fenced)
+                .delayElement(Duration.ofMillis(250), env.time);
+          }
+        };
+    ReactiveLocker limited =
+        ReactiveLocker.builder(slow).timer(env.time).publishOn(env.time).maxWaiters(1).build();
+    env.run(limited.tryAcquire("other"));
+
+    var run =
+        env.run(Leadership.of(limited, "nightly", OPTIONS, env.time).oncePer(PERIOD, Mono.just(1)));
+    env.advanceTime(Duration.ofSeconds(1));
+
+    assertThat(run.value()).isOne();
   }
 }

@@ -2,14 +2,18 @@
 package io.monolock.shedlock;
 
 import io.monolock.LockOptions;
+import io.monolock.LockStoreException;
 import io.monolock.blocking.BlockingLock;
 import java.time.Duration;
 import java.util.Optional;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import reactor.core.publisher.Mono;
 
 /** One request to run a job, which an outage may delay. */
 final class JobTrigger {
+
+  private static final Duration OVERLOAD_PAUSE = Duration.ofMillis(100);
 
   private final JobSettings settings;
   private final String key;
@@ -30,7 +34,24 @@ final class JobTrigger {
             .options()
             .ttl(limits.firstLease())
             .retry(JobSettings.BACKOFF.doBeforeRetry(failure -> retried = true));
-    return settings.locker().tryAcquire(key, options).flatMap(this::start);
+    return tryAcquire(options).flatMap(this::start);
+  }
+
+  /** An overloaded locker delays the trigger as an outage does. */
+  private Optional<BlockingLock> tryAcquire(LockOptions options) {
+    long startedAt = settings.now();
+    while (true) {
+      try {
+        return settings.locker().tryAcquire(key, options);
+      } catch (LockStoreException e) {
+        if (!e.isLimitExceeded()
+            || settings.since(startedAt).compareTo(options.waitForStore()) >= 0) {
+          throw e;
+        }
+        retried = true;
+        var unused = JobSettings.await(Mono.delay(OVERLOAD_PAUSE, settings.timer()));
+      }
+    }
   }
 
   private Optional<SimpleLock> start(BlockingLock handle) {

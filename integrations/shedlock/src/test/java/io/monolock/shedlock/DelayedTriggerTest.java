@@ -4,6 +4,7 @@ package io.monolock.shedlock;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.store.DelegatingLockStore;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import reactor.core.Disposable;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 import reactor.test.scheduler.VirtualTimeScheduler;
@@ -209,5 +211,30 @@ class DelayedTriggerTest {
     recoverAfter(outage);
 
     assertThat(delayed.get()).isEqualTo(expected);
+  }
+
+  @Test
+  void triggerOutlastsAnOverloadedLocker() throws Exception {
+    ReactiveLocker limited =
+        ReactiveLocker.builder(unreachableStore())
+            .timer(time)
+            .publishOn(Schedulers.immediate())
+            .maxWaiters(1)
+            .build();
+    LockOptions patient = limited.defaults().waitForStore(Duration.ofMinutes(1));
+    Disposable pending = limited.tryAcquire("other", patient).subscribe();
+    FutureTask<Boolean> runs =
+        runsInBackground(new MonolockLockProvider(limited, "default", time), 0);
+
+    down = false;
+    pending.dispose();
+    await()
+        .until(
+            () -> {
+              time.advanceTimeBy(Duration.ofMillis(100));
+              return runs.isDone();
+            });
+
+    assertThat(runs.get()).isTrue();
   }
 }
