@@ -1381,7 +1381,7 @@ public interface ReactiveLocker {
      * Limits the number of pending acquisitions in this locker, across all keys and including
      * single attempts. Held locks do not count. An acquisition beyond the limit fails immediately
      * with a transient {@link LockStoreException} whose {@link LockStoreException#isLimitExceeded}
-     * is true. If thousands of these errors are queued for the {@link #publishOn} scheduler,
+     * is true. If thousands of these errors are queued for the {@link #publishOn} scheduler, most
      * further ones are signalled on the subscribing thread.
      *
      * <p>The last tenth of the limit is reserved for single attempts and for calls from the body of

@@ -2,6 +2,7 @@
 package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static io.monolock.engine.ScriptedStore.StoreOperation.EXTEND;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
@@ -202,5 +203,38 @@ class BurstTest {
         .filteredOn(caller -> caller.values.isEmpty())
         .isNotEmpty()
         .allMatch(caller -> caller.error(LockStoreException.class).isLimitExceeded());
+  }
+
+  @Test
+  void steadyRefreshesOnADistantStoreLeaveRoomForAttempts() {
+    LockOptions options = LockOptions.of(Duration.ofSeconds(3));
+    CallOutcome distant = ScriptedStore.repliesAfter(Duration.ofMillis(100), env.time);
+    env.store.always(ACQUIRE, distant).always(EXTEND, distant);
+    List<SignalProbe<Object>> holders = new ArrayList<>();
+    for (int i = 0; i < 1_000; i++) {
+      holders.add(env.run(env.locker.withLock("key" + i, options, Mono.never())));
+      env.advanceTime(Duration.ofMillis(1));
+    }
+    env.advanceTime(Duration.ofSeconds(3));
+
+    for (int i = 0; i < 10; i++) {
+      SignalProbe<Lock> single = env.run(env.locker.tryAcquire("free" + i, OPTIONS));
+      env.advanceTime(Duration.ofMillis(100));
+      assertThat(single.value().isValid()).isTrue();
+    }
+    assertThat(holders).allMatch(SignalProbe::isPending);
+  }
+
+  @Test
+  void delayedSingleAttemptDoesNotOutlastAnotherInstancesMinimumHold() {
+    LockOptions once = OPTIONS.holdAtLeast(Duration.ofSeconds(1));
+    env.store.always(ACQUIRE, oneAtATime(5, new ArrayList<>()));
+    burst(400, key -> env.locker.tryAcquire(key, OPTIONS));
+
+    assertThat(env.get(env.otherLocker().tryWithLock("job", once, Mono.just(1)))).isOne();
+    SignalProbe<Integer> late = env.run(env.locker.tryWithLock("job", once, Mono.just(2)));
+    env.advanceTime(Duration.ofSeconds(4));
+
+    assertThat(late.error(LockStoreException.class).isLimitExceeded()).isTrue();
   }
 }

@@ -9,6 +9,7 @@ import io.monolock.Lock;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.spring.aop.LockedAutoConfiguration;
 import io.monolock.spring.metrics.MetricsAutoConfiguration;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
@@ -38,7 +39,7 @@ public final class OverloadedApplication {
 
   /** A bean with a locked method. */
   public static class Orders {
-    @Locked(key = "#p0", waitAtMost = "1m")
+    @Locked(keys = "#p0", waitAtMost = "1m")
     public Mono<String> pay(String key) {
       return Mono.just(key);
     }
@@ -51,7 +52,10 @@ public final class OverloadedApplication {
     RedisURI uri = RedisURI.create("127.0.0.1", Integer.parseInt(arguments[0]));
     new ApplicationContextRunner()
         .withConfiguration(
-            AutoConfigurations.of(MonolockAutoConfiguration.class, MetricsAutoConfiguration.class))
+            AutoConfigurations.of(
+                MonolockAutoConfiguration.class,
+                LockedAutoConfiguration.class,
+                MetricsAutoConfiguration.class))
         .withBean(LockStore.class, () -> slow(RedisLockStore.create(RedisClient.create(), uri)))
         .withBean(MeterRegistry.class, SimpleMeterRegistry::new)
         .withBean(Orders.class)

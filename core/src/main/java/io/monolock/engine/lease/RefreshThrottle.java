@@ -20,8 +20,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RefreshThrottle {
 
-  /** The refreshes of one round: the number of the first, and how many were ahead of it. */
-  record Sent(long first, long ahead, long at) {}
+  /**
+   * The refreshes of one round: the number of the first, and how many were ahead of it.
+   *
+   * @param hadLeastLoad whether waiting could not have lowered its load, because the window was at
+   *     its minimum or its time had run out
+   */
+  record Sent(long first, long ahead, long at, boolean hadLeastLoad) {}
 
   private record Deferred(long latest, Runnable round) {}
 
@@ -37,6 +42,7 @@ public final class RefreshThrottle {
   private long sent;
   private long answered;
   private long answeredAt = Nanos.PAST;
+
   private TimerWheel.@Nullable Timeout resumeTimer;
 
   RefreshThrottle(TimerWheel timers, LeaseListener listener) {
@@ -70,15 +76,22 @@ public final class RefreshThrottle {
   }
 
   Sent onSent(int refreshes) {
-    Sent round = new Sent(sent, sent - answered, timers.now());
+    long now = timers.now();
+    Sent round =
+        new Sent(sent, sent - answered, now, window.size(0) == PaceWindow.MIN || !hasRoom(now));
     sent += refreshes;
     return round;
   }
 
   void onResponse(Sent round, int index) {
     answeredAt = timers.now();
-    answered = Math.max(answered, round.first + index + 1);
-    window.onResponse(round.ahead + index + 1, round.at, answeredAt);
+    if (round.first + index >= answered) {
+      // The store may have batched the first refresh of a round with many later ones.
+      boolean wasAlone = sent - round.first + round.ahead <= PaceWindow.MIN;
+      answered = round.first + index + 1;
+      window.onResponse(
+          round.ahead + index + 1, round.at, answeredAt, wasAlone || round.hadLeastLoad);
+    }
     scheduleResume(answeredAt);
     listener.onRefreshAnswered();
   }

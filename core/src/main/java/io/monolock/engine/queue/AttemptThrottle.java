@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.queue;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import io.monolock.engine.lease.RefreshThrottle;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.engine.runtime.PaceWindow;
@@ -16,8 +18,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The limit is a sliding {@link PaceWindow} with cumulative acknowledgment: once an attempt has
  * an outcome, all earlier attempts stop counting too. One silent cluster node therefore does not
- * use up the window while other nodes respond. Refreshes count toward it, and close it while they
- * have to wait themselves, so a locker stops granting locks when the store cannot refresh more.
+ * use up the window while other nodes respond.
+ *
+ * <p>Refreshes count toward the window, and close it while they have to wait themselves, so a
+ * locker stops granting locks when the store cannot refresh more. If they crowd it without ever
+ * having to wait, the cause is latency and not load, and the room for attempts doubles in steps.
  */
 final class AttemptThrottle {
 
@@ -25,6 +30,7 @@ final class AttemptThrottle {
   record Sent(long number, long load, long at) {}
 
   private static final int MAX_WINDOW = 1_024;
+  private static final long PRECEDENCE_STEP = MILLISECONDS.toNanos(250);
   private static final int MAX_QUEUES_PER_TRANSITION = 64;
 
   private final TimerWheel timers;
@@ -38,6 +44,9 @@ final class AttemptThrottle {
   /** The time of the latest outcome, or of the attempt that ended an idle period. */
   private long silentSince;
 
+  /** Since when refreshes have filled half of the window without having to wait themselves. */
+  private long crowdedSince;
+
   private long respondedAt = Nanos.PAST;
   private boolean storeUnreachable;
   private TimerWheel.@Nullable Timeout resumeTimer;
@@ -46,6 +55,7 @@ final class AttemptThrottle {
   AttemptThrottle(TimerWheel timers, RefreshThrottle refreshes) {
     this.timers = timers;
     this.refreshes = refreshes;
+    this.crowdedSince = timers.now();
   }
 
   /**
@@ -75,20 +85,29 @@ final class AttemptThrottle {
     long now = timers.now();
     silentSince = sent == acknowledged ? now : silentSince;
     sent++;
-    return new Sent(sent, load(now), now);
+    return new Sent(sent, sent - acknowledged, now);
   }
 
   /** May follow a failure, if the response is late. */
   void onResponse(Sent attempt) {
     respondedAt = timers.now();
-    window.onResponse(attempt.load, attempt.at, respondedAt);
+    if (!isOvertaken(attempt)) {
+      window.onResponse(attempt.load, attempt.at, respondedAt, attempt.load <= PaceWindow.MIN);
+    }
     acknowledge(attempt, true, respondedAt);
   }
 
   void onFailure(Sent attempt, boolean reachedStore) {
     long now = timers.now();
-    window.onFailure(attempt.load, now - attempt.at);
+    if (!isOvertaken(attempt)) {
+      window.onFailure(attempt.load, now - attempt.at);
+    }
     acknowledge(attempt, reachedStore, now);
+  }
+
+  /** Such an attempt was not in the same queue as the others, and says nothing about its pace. */
+  private boolean isOvertaken(Sent attempt) {
+    return attempt.number <= acknowledged;
   }
 
   void onWithdrawn(Sent attempt) {
@@ -111,21 +130,33 @@ final class AttemptThrottle {
     return storeUnreachable;
   }
 
-  private long load(long now) {
-    return sent - acknowledged + refreshes.load(now);
-  }
-
   private boolean hasRoom() {
     long now = timers.now();
-    return !refreshes.isBehind()
-        && load(now) < window.size(sent == acknowledged ? 0 : now - silentSince);
+    long refreshLoad = observeRefreshes(now);
+    int size = window.size(now - silentSince);
+    long steps = Math.min((now - crowdedSince) / PRECEDENCE_STEP, Integer.SIZE);
+    long room = Math.max(size - refreshLoad, Math.min(size, (1L << steps) / 4));
+    return !refreshes.isBehind() && sent - acknowledged < room;
+  }
+
+  private long observeRefreshes(long now) {
+    long load = refreshes.load(now);
+    if (load < window.size(0) / 2 || refreshes.isBehind()) {
+      crowdedSince = now;
+    }
+    return load;
+  }
+
+  void onRefreshAnswered() {
+    long unused = observeRefreshes(refreshes.answeredAt());
+    scheduleResume();
   }
 
   private boolean canResume() {
     return !deferred.isEmpty() && hasRoom();
   }
 
-  void scheduleResume() {
+  private void scheduleResume() {
     if (deferred.isEmpty() || sent - acknowledged >= MAX_WINDOW) {
       return;
     }
@@ -134,7 +165,6 @@ final class AttemptThrottle {
   }
 
   private void resume() {
-
     for (int i = 0; i < MAX_QUEUES_PER_TRANSITION && canResume(); i++) {
       WaitQueue queue = deferred.iterator().next();
       deferred.remove(queue);

@@ -163,14 +163,15 @@ final class Call implements Subscription, PartSequence.Caller {
 
   /** Returns until when a single attempt is repeated after a transient store error. */
   long storeRetryDeadline() {
+    return Math.min(Nanos.after(startedAt, acquisition.options().waitForStore()), latestAttempt());
+  }
+
+  /** Returns the time after which a single attempt could repeat what another instance has run. */
+  long latestAttempt() {
     LockOptions options = acquisition.options();
-    long limit = options.waitForStore().toNanos();
-    if (!options.holdAtLeast().isZero()) {
-      // Another instance's key lasts this long. The other half allows for clock skew.
-      long keyLifetime = Math.min(options.holdAtLeast().toNanos(), options.initialTtl().toNanos());
-      limit = Math.min(limit, keyLifetime / 2);
-    }
-    return Nanos.sum(startedAt, limit);
+    // Another instance's key lasts this long. The other half allows for clock skew.
+    long keyLifetime = Math.min(options.holdAtLeast().toNanos(), options.initialTtl().toNanos());
+    return keyLifetime == 0 ? Nanos.NEVER : Nanos.sum(startedAt, keyLifetime / 2);
   }
 
   /** Returns whether the caller would wait for the store to recover. */

@@ -28,9 +28,13 @@ public final class WaitLimits {
 
   private static final int MAX_QUEUED_REFUSALS = 4_096;
 
+  /** One in this many is queued anyway, which frees a thread whose caller retries at once. */
+  private static final int MAX_DIRECT_REFUSALS = 64;
+
   private final int maxWaiters;
   private final int maxKeySets;
   private final AtomicInteger queuedRefusals = new AtomicInteger();
+  private final AtomicInteger excessRefusals = new AtomicInteger();
   private int calls;
   private int highPriorityCalls;
   private int keySets;
@@ -76,7 +80,8 @@ public final class WaitLimits {
    * on their own thread, because its queue would otherwise fill the heap.
    */
   void signalRefusal(Executor callbacks, Runnable signal) {
-    if (queuedRefusals.get() >= MAX_QUEUED_REFUSALS) {
+    if (queuedRefusals.get() >= MAX_QUEUED_REFUSALS
+        && excessRefusals.incrementAndGet() % MAX_DIRECT_REFUSALS != 0) {
       signal.run();
       return;
     }

@@ -218,9 +218,9 @@ public final class WaitQueues implements LeaseListener {
 
   @Override
   public void onRefreshAnswered() {
-    highPriorityAttempts.scheduleResume();
-    firstAttempts.scheduleResume();
-    retries.scheduleResume();
+    highPriorityAttempts.onRefreshAnswered();
+    firstAttempts.onRefreshAnswered();
+    retries.onRefreshAnswered();
   }
 
   // Released keys

@@ -46,8 +46,8 @@ final class Waiter implements PartSequence.Request {
   /** For a single attempt, the mark of this locker's releases that were pending at its start. */
   private long earlierReleases = PendingReleases.NONE;
 
-  /** For a single attempt that the throttle has delayed, until when it may still be sent. */
-  private long sendBy = Nanos.NEVER;
+  /** For a single attempt that the throttle has delayed, when it gives up once it is sent. */
+  private long responseDeadline = Nanos.NEVER;
 
   private @Nullable WaitQueue queue;
   private @Nullable RetryDriver retryDriver;
@@ -147,21 +147,19 @@ final class Waiter implements PartSequence.Request {
    */
   void onThrottled() {
     if (call.isSingleAttempt() && timeout == null) {
-      sendBy = Math.max(requestedAt + 3 * timeForResponse(), call.storeRetryDeadline());
-      giveUpAt(sendBy);
+      long quarter = Nanos.of(engine.commandTimeout()) / 2;
+      long sendBy = Math.max(requestedAt + 3 * quarter, call.storeRetryDeadline());
+      responseDeadline = sendBy + quarter;
+      giveUpAt(Math.min(sendBy, call.latestAttempt()));
     }
-  }
-
-  private long timeForResponse() {
-    return Nanos.of(engine.commandTimeout()) / 2;
   }
 
   void countAttempt() {
     attempts++;
     call.countAttempt();
-    if (sendBy != Nanos.NEVER) {
-      giveUpAt(sendBy + timeForResponse());
-      sendBy = Nanos.NEVER;
+    if (responseDeadline != Nanos.NEVER) {
+      giveUpAt(responseDeadline);
+      responseDeadline = Nanos.NEVER;
     }
   }
 

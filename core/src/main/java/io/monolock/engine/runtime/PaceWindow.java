@@ -16,7 +16,7 @@ public final class PaceWindow {
   private static final int INITIAL = 32;
 
   /** So few that their duration is close to the round trip, even on a slow store. */
-  private static final int MIN = 8;
+  public static final int MIN = 8;
 
   /** The queueing that is allowed beyond two round trips; a tenth of a quorum's member timeout. */
   private static final long MAX_QUEUEING = MILLISECONDS.toNanos(50);
@@ -43,11 +43,16 @@ public final class PaceWindow {
     return 2 * roundTrip + MAX_QUEUEING;
   }
 
-  public void onResponse(long load, long sentAt, long now) {
+  /**
+   * Adjusts the size to a response.
+   *
+   * @param showsRoundTrip whether the command has hardly queued in the store
+   */
+  public void onResponse(long load, long sentAt, long now, boolean showsRoundTrip) {
     long took = now - sentAt;
     if (took < roundTrip) {
       roundTrip = took;
-    } else if (load <= MIN && sentAt >= roundTripRaisedAt) {
+    } else if (showsRoundTrip && sentAt >= roundTripRaisedAt) {
       // One step for each round trip, so that a single stall does not pass for distance.
       roundTrip = Math.min(took, patience());
       roundTripRaisedAt = now;
