@@ -57,10 +57,10 @@ final class HeldLocks {
     return innermostFirst.stream().map(ScopeLock::lock).filter(lock -> lock.keys().contains(key));
   }
 
-  /** Returns how many scopes in a row, from the innermost, reuse the keys of another. */
+  /** Returns how many scopes in a row, from the innermost, have acquired no key of their own. */
   long reentries() {
     return innermostFirst.stream()
-        .takeWhile(scope -> NestedLock.isNested(scope.lock) && scope.lock.isValid())
+        .takeWhile(scope -> NestedLock.reentersAll(scope.lock) && scope.lock.isValid())
         .count();
   }
 

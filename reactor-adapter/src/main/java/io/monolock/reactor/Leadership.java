@@ -12,13 +12,14 @@ import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import java.time.Duration;
-import java.util.Collections;
-import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -228,17 +229,17 @@ public final class Leadership {
    * <p>Do not use {@code Flux.interval}: it counts from each instance's start, so the instances
    * tick at different times and the job can run twice per period.
    *
-   * <p>Each subscription makes a single attempt. The winner runs the job, and the key stays locked
-   * for {@link LockOptions#holdAtLeast} after the grant, by default half the period. Ticks within
-   * that time, or while the job is running, are skipped. Ticks that are further apart run the job
-   * again. A failed or cancelled job is not repeated within that time. If the instance crashes, the
-   * first tick after the TTL runs the job.
+   * <p>A subscription does not wait for a busy key. The winner runs the job, and the key stays
+   * locked for {@link LockOptions#holdAtLeast} after the grant, by default half the period. Ticks
+   * within that time, or while the job is running, are skipped. Ticks that are further apart run
+   * the job again. A failed or cancelled job is not repeated within that time. If the instance
+   * crashes, the first tick after the TTL runs the job.
    *
    * <p>The result fails with the job's error, {@link LockLostException}, {@link
    * LockerClosedException} or {@link LockStoreException}. After a store error, this instance has
    * not run the job and waits for its next tick. Set {@link LockOptions#waitForStore(Duration)} to
    * run the job through a short outage. A refusal by an overloaded locker is retried for up to half
-   * of the minimum hold or the TTL.
+   * of the minimum hold or half of the TTL, whichever is shorter.
    *
    * <p>The job runs on the locker's {@code publishOn} scheduler, with the lock as its {@link
    * CurrentLock}. Do not use {@link #whileLeader} on the same key: the leader's lock would make
@@ -255,33 +256,37 @@ public final class Leadership {
     Objects.requireNonNull(job, "job");
     LockOptions held = options.waitAtMost(Duration.ZERO).holdAtLeast(holdAtLeast(period));
     // A later attempt could miss the key of an instance that has run the job.
-    Duration limit =
-        Collections.min(List.of(held.holdAtLeast(), held.ttl())).dividedBy(2).minus(OVERLOAD_PAUSE);
+    long limit = Math.min(held.holdAtLeast().toNanos(), held.ttl().toNanos()) / 2;
     return Mono.defer(
         () -> {
           long startedAt = timer.now(NANOSECONDS);
+          BooleanSupplier isInTime = () -> timer.now(NANOSECONDS) - startedAt < limit;
           AtomicBoolean begun = new AtomicBoolean();
+          AtomicReference<@Nullable Throwable> refusal = new AtomicReference<>();
           return locker
               .withLock(
                   key,
                   held,
                   lock -> {
                     begun.set(true);
-                    return job.contextWrite(HeldLocks.with(locker, lock));
+                    Throwable retried = refusal.get();
+                    return retried == null || isInTime.getAsBoolean()
+                        ? job.contextWrite(HeldLocks.with(locker, lock))
+                        : Mono.<T>error(retried);
                   })
               .retryWhen(
                   Retry.fixedDelay(Long.MAX_VALUE, OVERLOAD_PAUSE)
                       .scheduler(timer)
-                      .filter(
-                          error ->
-                              !begun.get()
-                                  && error instanceof LockStoreException e
-                                  && e.isLimitExceeded()
-                                  && timer.now(NANOSECONDS) - startedAt < limit.toNanos()))
+                      .filter(error -> !begun.get() && isOverload(error) && isInTime.getAsBoolean())
+                      .doBeforeRetry(retry -> refusal.set(retry.failure())))
               .onErrorResume(
                   LockNotAcquiredException.class,
                   notAcquired -> begun.get() ? Mono.error(notAcquired) : Mono.empty());
         });
+  }
+
+  private static boolean isOverload(Throwable error) {
+    return error instanceof LockStoreException failure && failure.isLimitExceeded();
   }
 
   private Duration holdAtLeast(Duration period) {

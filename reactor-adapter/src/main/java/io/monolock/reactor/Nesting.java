@@ -51,7 +51,7 @@ final class Nesting {
           .orElse(missing)
           .add(key);
     }
-    if (!held.isEmpty() && flow.reentries() >= MAX_REENTRIES) {
+    if (missing.isEmpty() && flow.reentries() >= MAX_REENTRIES) {
       throw new IllegalStateException(
           "Cannot reenter the lock on "
               + LockKeys.shown(keys)

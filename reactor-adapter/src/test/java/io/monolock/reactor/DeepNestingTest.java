@@ -77,6 +77,17 @@ class DeepNestingTest {
     assertThat(heldKeys(10)).isZero();
   }
 
+  private Mono<String> handOverHand(int depth) {
+    List<String> keys = List.of("key" + depth, "key" + (depth + 1));
+    return depth == 0 ? workOf(0) : locker.withLock(keys, lock -> handOverHand(depth - 1));
+  }
+
+  @Test
+  void scopesThatAddAKeyDoNotCountAsReentries() {
+    assertThat(env.run(handOverHand(1_000)).value()).isEqualTo("done");
+    assertThat(heldKeys(1_001)).isZero();
+  }
+
   private Flux<String> nestedStreams(int depth) {
     return depth == 0
         ? Flux.just("done")

@@ -169,25 +169,37 @@ class OncePerTest {
         .hasMessage("holdAtLeast must be shorter than the period of PT1M, was PT1M");
   }
 
-  @Test
-  void refusalByAnOverloadedLockerIsRetried() {
+  /** Triggers the job while another call, which also takes this long, fills the locker. */
+  private SignalProbe<Integer> triggerBehindSlowCall(int millis, Duration period) {
     LockStore slow =
         new DelegatingLockStore(env.memory) {
           @Override
           public Mono<Grant> acquire(
               LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
             return super.acquire(keys, token, metadata, ttl, fenced)
-                .delayElement(Duration.ofMillis(250), env.time);
+                .delayElement(Duration.ofMillis(millis), env.time);
           }
         };
     ReactiveLocker limited =
         ReactiveLocker.builder(slow).timer(env.time).publishOn(env.time).maxWaiters(1).build();
     env.run(limited.tryAcquire("other"));
 
-    var run =
-        env.run(Leadership.of(limited, "nightly", OPTIONS, env.time).oncePer(PERIOD, Mono.just(1)));
+    SignalProbe<Integer> run =
+        env.run(Leadership.of(limited, "nightly", OPTIONS, env.time).oncePer(period, Mono.just(1)));
     env.advanceTime(Duration.ofSeconds(1));
 
-    assertThat(run.value()).isOne();
+    return run;
+  }
+
+  @Test
+  void refusalByAnOverloadedLockerIsRetried() {
+    assertThat(triggerBehindSlowCall(250, PERIOD).value()).isOne();
+  }
+
+  @Test
+  void retryThatIsGrantedTooLateDoesNotRunTheJob() {
+    SignalProbe<Integer> run = triggerBehindSlowCall(300, Duration.ofSeconds(2));
+
+    assertThat(run.error(LockStoreException.class).isLimitExceeded()).isTrue();
   }
 }

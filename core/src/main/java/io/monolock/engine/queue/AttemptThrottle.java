@@ -30,7 +30,7 @@ final class AttemptThrottle {
   record Sent(long number, long load, long at) {}
 
   private static final int MAX_WINDOW = 1_024;
-  private static final long PRECEDENCE_STEP = MILLISECONDS.toNanos(250);
+  private static final long PRECEDENCE_STEP = MILLISECONDS.toNanos(500);
   private static final int MAX_QUEUES_PER_TRANSITION = 64;
 
   private final TimerWheel timers;
@@ -135,7 +135,7 @@ final class AttemptThrottle {
     long refreshLoad = observeRefreshes(now);
     int size = window.size(now - silentSince);
     long steps = Math.min((now - crowdedSince) / PRECEDENCE_STEP, Integer.SIZE);
-    long room = Math.max(size - refreshLoad, Math.min(size, (1L << steps) / 4));
+    long room = Math.max(size - refreshLoad, Math.min(size, 1L << steps));
     return !refreshes.isBehind() && sent - acknowledged < room;
   }
 

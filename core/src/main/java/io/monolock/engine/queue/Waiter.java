@@ -142,8 +142,9 @@ final class Waiter implements PartSequence.Request {
   }
 
   /**
-   * Keeps a delayed single attempt within its two command timeouts. The last quarter is left for
-   * the response, or an overloaded locker would send each attempt just too late.
+   * Keeps a delayed single attempt within its two command timeouts, and from being sent after
+   * {@link Call#latestAttempt}. The last quarter is left for the response, or an overloaded locker
+   * would send each attempt just too late.
    */
   void onThrottled() {
     if (call.isSingleAttempt() && timeout == null) {

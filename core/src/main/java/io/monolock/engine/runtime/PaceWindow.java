@@ -46,7 +46,8 @@ public final class PaceWindow {
   /**
    * Adjusts the size to a response.
    *
-   * @param showsRoundTrip whether the command has hardly queued in the store
+   * @param showsRoundTrip whether a lower load is not to be had, so that the duration is the best
+   *     estimate of the round trip
    */
   public void onResponse(long load, long sentAt, long now, boolean showsRoundTrip) {
     long took = now - sentAt;

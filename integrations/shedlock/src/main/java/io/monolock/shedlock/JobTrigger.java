@@ -40,14 +40,17 @@ final class JobTrigger {
   /** An overloaded locker delays the trigger as an outage does. */
   private Optional<BlockingLock> tryAcquire(LockOptions options) {
     long startedAt = settings.now();
+    LockOptions next = options;
     while (true) {
       try {
-        return settings.locker().tryAcquire(key, options);
+        return settings.locker().tryAcquire(key, next);
       } catch (LockStoreException e) {
-        if (!e.isLimitExceeded()
-            || settings.since(startedAt).compareTo(options.waitForStore()) >= 0) {
+        Duration left =
+            options.waitForStore().minus(settings.since(startedAt)).minus(OVERLOAD_PAUSE);
+        if (!e.isLimitExceeded() || left.isNegative()) {
           throw e;
         }
+        next = options.waitForStore(left);
         retried = true;
         var unused = JobSettings.await(Mono.delay(OVERLOAD_PAUSE, settings.timer()));
       }
