@@ -80,7 +80,7 @@ final class ThreadOwnedLock implements Lock {
         if (!e.isLimitExceeded()) {
           throw e;
         }
-        Thread.sleep(OVERLOAD_PAUSE.toMillis());
+        awaitInterruptibly(Mono.delay(OVERLOAD_PAUSE).then());
       }
     }
   }
