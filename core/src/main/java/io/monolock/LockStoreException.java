@@ -73,8 +73,8 @@ public final class LockStoreException extends LockException implements StoreProb
   }
 
   /**
-   * Creates the error for an acquisition whose time ran out behind other acquisitions, before it
-   * was sent to a store that is responding.
+   * Creates the error for an acquisition that has spent most of its time behind other acquisitions,
+   * while the store was responding.
    *
    * @param keys the requested keys
    * @param waited how long the acquisition has waited

@@ -237,4 +237,38 @@ class BurstTest {
 
     assertThat(late.error(LockStoreException.class).isLimitExceeded()).isTrue();
   }
+
+  @Test
+  void lastingOverloadServesCallsAtTheStoresPaceAndRefusesTheRest() {
+    LockOptions options = OPTIONS.waitAtMost(Duration.ofSeconds(3));
+    env.store.always(ACQUIRE, oneAtATime(5, new ArrayList<>()));
+    List<SignalProbe<Lock>> callers = new ArrayList<>();
+
+    for (int i = 0; i < 4_000; i++) {
+      callers.add(env.run(env.locker.acquire("key" + i, options)));
+      env.advanceTime(Duration.ofMillis(2));
+    }
+    env.advanceTime(options.waitAtMost());
+
+    assertThat(callers.subList(3_000, 4_000))
+        .filteredOn(caller -> !caller.values.isEmpty())
+        .hasSizeGreaterThan(350);
+    assertThat(callers)
+        .filteredOn(caller -> caller.values.isEmpty())
+        .allMatch(caller -> caller.error(LockStoreException.class).isLimitExceeded());
+  }
+
+  @Test
+  void delayedAttemptThatIsInFlightAtTheDeadlineIsNoOutage() {
+    env.store.always(ACQUIRE, oneAtATime(5, new ArrayList<>()));
+    LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(500));
+
+    List<SignalProbe<Lock>> callers = burst(300, key -> env.locker.acquire(key, options));
+    env.advanceTime(options.waitAtMost());
+
+    assertThat(callers)
+        .filteredOn(caller -> caller.values.isEmpty())
+        .isNotEmpty()
+        .allMatch(caller -> caller.error(LockStoreException.class).isLimitExceeded());
+  }
 }

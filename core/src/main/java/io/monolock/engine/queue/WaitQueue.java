@@ -168,11 +168,6 @@ final class WaitQueue implements OverlappingQueue {
     return (!places.isEmpty() && places.first().isInFlight()) || throttle().isDeferred(this);
   }
 
-  /** Returns whether the attempt is delayed by others, to which the store has kept responding. */
-  boolean isOverloadedSince(long time) {
-    return throttle().isDeferred(this) && throttle().isStoreRespondingSince(time);
-  }
-
   /**
    * Returns whether an attempt may join the store's queue. A key can have any number of queues with
    * other keys or their own tokens, which the store can limit only once they have subscribed.

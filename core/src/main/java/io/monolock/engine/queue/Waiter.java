@@ -2,6 +2,7 @@
 package io.monolock.engine.queue;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.monolock.LockException;
 import io.monolock.LockNotAcquiredException;
@@ -27,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Waiter implements PartSequence.Request {
 
+  private static final long MAX_TIME_FOR_RESPONSE = MILLISECONDS.toNanos(250);
+
   private final EngineContext engine;
   private final WaitQueues queues;
   private final Call call;
@@ -46,8 +49,10 @@ final class Waiter implements PartSequence.Request {
   /** For a single attempt, the mark of this locker's releases that were pending at its start. */
   private long earlierReleases = PendingReleases.NONE;
 
-  /** For a single attempt that the throttle has delayed, when it gives up once it is sent. */
-  private long responseDeadline = Nanos.NEVER;
+  // Whether and for how long the throttle delayed the first attempt, and when to give up after it.
+  private boolean wasThrottled;
+  private long throttledFor;
+  private long responseDeadline;
 
   private @Nullable WaitQueue queue;
   private @Nullable RetryDriver retryDriver;
@@ -142,25 +147,34 @@ final class Waiter implements PartSequence.Request {
   }
 
   /**
-   * Keeps a delayed single attempt within its two command timeouts, and from being sent after
-   * {@link Call#latestAttempt}. The last quarter is left for the response, or an overloaded locker
-   * would send each attempt just too late.
+   * Limits the time for which the throttle may delay the first attempt. The rest is left for the
+   * response, or an overloaded locker would send each attempt just too late.
    */
   void onThrottled() {
-    if (call.isSingleAttempt() && timeout == null) {
+    if (attempts > 0 || wasThrottled) {
+      return;
+    }
+    wasThrottled = true;
+    if (call.isSingleAttempt()) {
+      // A single attempt has two command timeouts.
       long quarter = Nanos.of(engine.commandTimeout()) / 2;
       long sendBy = Math.max(requestedAt + 3 * quarter, call.storeRetryDeadline());
       responseDeadline = sendBy + quarter;
       giveUpAt(Math.min(sendBy, call.latestAttempt()));
+    } else {
+      responseDeadline = call.waitDeadline();
+      giveUpAt(
+          responseDeadline
+              - Math.min(MAX_TIME_FOR_RESPONSE, (responseDeadline - engine.now()) / 10));
     }
   }
 
   void countAttempt() {
     attempts++;
     call.countAttempt();
-    if (responseDeadline != Nanos.NEVER) {
+    if (attempts == 1 && wasThrottled) {
+      throttledFor = engine.now() - requestedAt;
       giveUpAt(responseDeadline);
-      responseDeadline = Nanos.NEVER;
     }
   }
 
@@ -365,7 +379,9 @@ final class Waiter implements PartSequence.Request {
     if (neverAttempted || earlierWaitersWereServed) {
       return notAcquired(null);
     }
-    return current.isOverloadedSince(requestedAt)
+    boolean wasDelayed =
+        current.throttle().isDeferred(current) || 2 * throttledFor > engine.now() - requestedAt;
+    return wasDelayed && current.throttle().isStoreRespondingSince(requestedAt)
         ? LockStoreException.overloaded(call.keys().asSet(), call.waited())
         : storeTimeout();
   }
