@@ -83,7 +83,7 @@ public final class LockStoreException extends LockException implements StoreProb
   public static LockStoreException overloaded(Set<String> keys, Duration waited) {
     return new LockStoreException(
         keys,
-        "Could not request the lock on "
+        "Could not acquire the lock on "
             + LockKeys.shown(keys)
             + " within "
             + waited.toMillis()
@@ -94,7 +94,7 @@ public final class LockStoreException extends LockException implements StoreProb
   /**
    * Returns whether the locker rejected the acquisition because of {@link
    * ReactiveLocker.Builder#maxWaiters} or {@link ReactiveLocker.Builder#maxAwaitedKeySets}, or
-   * because it was {@linkplain #overloaded too busy to send it} in time.
+   * because it was {@linkplain #overloaded too busy to complete it} in time.
    *
    * @return {@code true} if this process is overloaded; the store itself may be healthy
    */
