@@ -55,7 +55,9 @@ final class ThreadOwnedLock implements Lock {
     Awaiter.subscribeTo(beforeReentry(this::renewOrCheck)).awaitUninterruptibly();
     if (!reenterOrFail()) {
       locker.beforeUnlimitedWait(key.name(), options.waitAtMost(LONGEST_WAIT));
-      var unused = uninterruptibly(this::acquireEventually);
+      while (!uninterruptibly(this::acquireOrPause)) {
+        // Waits again.
+      }
     }
   }
 
@@ -65,23 +67,22 @@ final class ThreadOwnedLock implements Lock {
     awaitInterruptibly(beforeReentry(this::renewOrCheck));
     if (!reenterOrFail()) {
       locker.beforeUnlimitedWait(key.name(), options.waitAtMost(LONGEST_WAIT));
-      var unused = acquireEventually();
+      while (!acquireOrPause()) {
+        // Waits again.
+      }
     }
   }
 
-  /** Returns true. The caller has no time limit, so it also outlasts an overloaded locker. */
-  private boolean acquireEventually() throws InterruptedException {
-    while (true) {
-      try {
-        if (acquire(options.waitAtMost(LONGEST_WAIT))) {
-          return true;
-        }
-      } catch (LockStoreException e) {
-        if (!e.isLimitExceeded()) {
-          throw e;
-        }
-        awaitInterruptibly(Mono.delay(OVERLOAD_PAUSE).then());
+  /** The caller has no time limit, so it also outlasts an overloaded locker. */
+  private boolean acquireOrPause() throws InterruptedException {
+    try {
+      return acquire(options.waitAtMost(LONGEST_WAIT));
+    } catch (LockStoreException e) {
+      if (!e.isLimitExceeded()) {
+        throw e;
       }
+      awaitInterruptibly(Mono.delay(OVERLOAD_PAUSE).then());
+      return false;
     }
   }
 
