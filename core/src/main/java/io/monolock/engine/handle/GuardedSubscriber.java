@@ -105,10 +105,10 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
       LockHandle lock,
       Function<? super Lock, ? extends Publisher<T>> body,
       CoreSubscriber<? super T> downstream) {
-    lock.markAsStream();
+    lock.onStreamingScope();
     int streams = 0;
     for (GuardedSubscriber<?> guard = innermostIn(downstream.currentContext());
-        guard != null && !guard.stopped && guard.lock.isStream();
+        guard != null && !guard.stopped && guard.lock.hasStreamingScope();
         guard = guard.outer) {
       streams += guard.ownsLock ? 1 : 0;
     }

@@ -55,7 +55,7 @@ public final class LockHandle implements GrantedLock, HoldListener {
   private final @Nullable LockedRequest request;
 
   private volatile @Nullable Runnable onReleaseCall;
-  private volatile boolean isStream;
+  private volatile boolean hasStreamingScope;
 
   // Guarded by the engine lock.
   private final SmallSet<GuardedSubscriber<?>> bodies = new SmallSet<>();
@@ -347,13 +347,13 @@ public final class LockHandle implements GrantedLock, HoldListener {
 
   // Support for bodies
 
-  void markAsStream() {
-    isStream = true;
+  void onStreamingScope() {
+    hasStreamingScope = true;
   }
 
   /** Returns whether the lock's scope passes elements on as they come. */
-  boolean isStream() {
-    return isStream;
+  boolean hasStreamingScope() {
+    return hasStreamingScope;
   }
 
   Executor newCallbackExecutor() {

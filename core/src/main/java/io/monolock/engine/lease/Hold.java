@@ -128,7 +128,7 @@ public final class Hold implements KeyedSet.Element {
     return Duration.ofNanos(remainingNanos());
   }
 
-  private long remainingNanos() {
+  long remainingNanos() {
     if (hasEnded()) {
       return 0;
     }

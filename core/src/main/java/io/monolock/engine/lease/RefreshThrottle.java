@@ -15,18 +15,18 @@ import org.jspecify.annotations.Nullable;
  * Paces refreshes while the store responds but falls behind. A refresh is due after a third of the
  * TTL, so it can wait here for a while. In the store it would time out and be sent again.
  *
- * <p>Silence delays nothing, and a response also ends the count of all earlier refreshes, because
- * those may be for a silent cluster node.
+ * <p>Silence delays nothing, because the refreshes in flight may be for a silent cluster node.
  */
 public final class RefreshThrottle {
 
   /**
-   * The refreshes of one round: the number of the first, and how many were ahead of it.
+   * The refreshes of one round: how many were sent before them, and how many of those were in
+   * flight.
    *
    * @param hadLeastLoad whether waiting could not have lowered its load, because the window was at
    *     its minimum or its time had run out
    */
-  record Sent(long first, long ahead, long at, boolean hadLeastLoad) {}
+  record Sent(long before, long ahead, long at, boolean hadLeastLoad) {}
 
   private record Deferred(long latest, Runnable round) {}
 
@@ -39,8 +39,6 @@ public final class RefreshThrottle {
   private final Queue<Deferred> deferred =
       new PriorityQueue<>(Comparator.comparingLong(Deferred::latest));
 
-  private long sent;
-  private long answered;
   private long answeredAt = Nanos.PAST;
 
   private TimerWheel.@Nullable Timeout resumeTimer;
@@ -52,7 +50,7 @@ public final class RefreshThrottle {
 
   /** Returns the number of refreshes that the store is working off. */
   public long load(long now) {
-    return now < silentFrom() ? sent - answered : 0;
+    return now < silentFrom() ? window.inFlight() : 0;
   }
 
   /** Returns whether refreshes are waiting to be sent. */
@@ -78,17 +76,20 @@ public final class RefreshThrottle {
   Sent onSent(int refreshes) {
     long now = timers.now();
     Sent round =
-        new Sent(sent, sent - answered, now, window.size(0) == PaceWindow.MIN || !hasRoom(now));
-    sent += refreshes;
+        new Sent(
+            window.sent(),
+            window.inFlight(),
+            now,
+            window.size(0) == PaceWindow.MIN || !hasRoom(now));
+    window.onSent(refreshes);
     return round;
   }
 
   void onResponse(Sent round, int index) {
     answeredAt = timers.now();
-    if (round.first + index >= answered) {
+    if (window.acknowledge(round.before + index + 1)) {
       // The store may have batched the first refresh of a round with many later ones.
-      boolean wasAlone = sent - round.first + round.ahead <= PaceWindow.MIN;
-      answered = round.first + index + 1;
+      boolean wasAlone = window.sent() - round.before + round.ahead <= PaceWindow.MIN;
       window.onResponse(
           round.ahead + index + 1, round.at, answeredAt, wasAlone || round.hadLeastLoad);
     }

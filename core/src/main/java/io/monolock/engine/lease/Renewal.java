@@ -98,7 +98,7 @@ final class Renewal implements KeyedSet.Element {
   }
 
   long remainingNanos() {
-    return hold.remaining().toNanos();
+    return hold.remainingNanos();
   }
 
   boolean isFailing() {

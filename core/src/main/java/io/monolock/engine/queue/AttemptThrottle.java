@@ -16,13 +16,10 @@ import org.jspecify.annotations.Nullable;
  * on many keys would pile up in the driver until commands time out, including the refreshes of held
  * locks, and the retries would add to the pile.
  *
- * <p>The limit is a sliding {@link PaceWindow} with cumulative acknowledgment: once an attempt has
- * an outcome, all earlier attempts stop counting too. One silent cluster node therefore does not
- * use up the window while other nodes respond.
- *
- * <p>Refreshes count toward the window, and close it while they have to wait themselves, so a
- * locker stops granting locks when the store cannot refresh more. If they crowd it without ever
- * having to wait, the cause is latency and not load, and the room for attempts doubles in steps.
+ * <p>Refreshes count toward the {@link PaceWindow}, and close it while they have to wait
+ * themselves, so a locker stops granting locks when the store cannot refresh more. If they crowd it
+ * without ever having to wait, the cause is latency and not load, and the room for attempts doubles
+ * in steps.
  */
 final class AttemptThrottle {
 
@@ -37,9 +34,6 @@ final class AttemptThrottle {
   private final RefreshThrottle refreshes;
   private final PaceWindow window = new PaceWindow(MAX_WINDOW);
   private final Set<WaitQueue> deferred = new LinkedHashSet<>();
-
-  private long sent;
-  private long acknowledged;
 
   /** The time of the latest outcome, or of the attempt that ended an idle period. */
   private long silentSince;
@@ -83,39 +77,34 @@ final class AttemptThrottle {
   /** Counts an attempt until one of the next three methods reports its outcome. */
   Sent onAttemptStarted() {
     long now = timers.now();
-    silentSince = sent == acknowledged ? now : silentSince;
-    sent++;
-    return new Sent(sent, sent - acknowledged, now);
+    silentSince = window.inFlight() == 0 ? now : silentSince;
+    window.onSent(1);
+    return new Sent(window.sent(), window.inFlight(), now);
   }
 
   /** May follow a failure, if the response is late. */
   void onResponse(Sent attempt) {
     respondedAt = timers.now();
-    if (!isOvertaken(attempt)) {
+    if (window.acknowledge(attempt.number)) {
       window.onResponse(attempt.load, attempt.at, respondedAt, attempt.load <= PaceWindow.MIN);
     }
-    acknowledge(attempt, true, respondedAt);
+    onOutcome(true, respondedAt);
   }
 
   void onFailure(Sent attempt, boolean reachedStore) {
     long now = timers.now();
-    if (!isOvertaken(attempt)) {
+    if (window.acknowledge(attempt.number)) {
       window.onFailure(attempt.load, now - attempt.at);
     }
-    acknowledge(attempt, reachedStore, now);
-  }
-
-  /** Such an attempt was not in the same queue as the others, and says nothing about its pace. */
-  private boolean isOvertaken(Sent attempt) {
-    return attempt.number <= acknowledged;
+    onOutcome(reachedStore, now);
   }
 
   void onWithdrawn(Sent attempt) {
-    acknowledge(attempt, !storeUnreachable, timers.now());
+    window.acknowledge(attempt.number);
+    onOutcome(!storeUnreachable, timers.now());
   }
 
-  private void acknowledge(Sent attempt, boolean reachedStore, long now) {
-    acknowledged = Math.max(acknowledged, attempt.number);
+  private void onOutcome(boolean reachedStore, long now) {
     storeUnreachable = !reachedStore;
     silentSince = now;
     scheduleResume();
@@ -136,7 +125,7 @@ final class AttemptThrottle {
     int size = window.size(now - silentSince);
     long steps = Math.min((now - crowdedSince) / PRECEDENCE_STEP, Integer.SIZE);
     long room = Math.max(size - refreshLoad, Math.min(size, 1L << steps));
-    return !refreshes.isBehind() && sent - acknowledged < room;
+    return !refreshes.isBehind() && window.inFlight() < room;
   }
 
   private long observeRefreshes(long now) {
@@ -157,7 +146,7 @@ final class AttemptThrottle {
   }
 
   private void scheduleResume() {
-    if (deferred.isEmpty() || sent - acknowledged >= MAX_WINDOW) {
+    if (deferred.isEmpty() || window.inFlight() >= MAX_WINDOW) {
       return;
     }
     long time = timers.now() + (hasRoom() ? 0 : window.patience());

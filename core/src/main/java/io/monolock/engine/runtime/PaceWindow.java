@@ -10,6 +10,9 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
  *
  * <p>A command's <em>load</em> is the number in flight once it is sent. By Little's law, its load
  * divided by its duration is the pace of the store.
+ *
+ * <p>Acknowledgment is cumulative: once a command has an outcome, all earlier ones stop counting
+ * too. One silent cluster node therefore does not use up the window while other nodes respond.
  */
 public final class PaceWindow {
 
@@ -23,11 +26,36 @@ public final class PaceWindow {
 
   private final int max;
   private int size = INITIAL;
+  private long sent;
+  private long acknowledged;
   private long roundTrip;
   private long roundTripRaisedAt = Long.MIN_VALUE;
 
   public PaceWindow(int max) {
     this.max = max;
+  }
+
+  /** Returns the number of the latest command, counting from one. */
+  public long sent() {
+    return sent;
+  }
+
+  public long inFlight() {
+    return sent - acknowledged;
+  }
+
+  public void onSent(int commands) {
+    sent += commands;
+  }
+
+  /**
+   * Records the outcome of a command. Returns false if a later one has overtaken it: it was then in
+   * another queue than the others, and says nothing about their pace.
+   */
+  public boolean acknowledge(long number) {
+    boolean wasInFlight = number > acknowledged;
+    acknowledged = Math.max(acknowledged, number);
+    return wasInFlight;
   }
 
   /**
