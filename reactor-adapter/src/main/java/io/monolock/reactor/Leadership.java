@@ -11,21 +11,21 @@ import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.adapter.TriggerDelay;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
+import java.util.function.LongSupplier;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
 import reactor.util.retry.Retry;
+import reactor.util.retry.Retry.RetrySignal;
 
 /**
  * Elects one application instance to run a consumer, a projection or a scheduled job.
@@ -255,34 +255,33 @@ public final class Leadership {
   public <T> Mono<T> oncePer(Duration period, Mono<T> job) {
     Objects.requireNonNull(job, "job");
     LockOptions held = options.waitAtMost(Duration.ZERO).holdAtLeast(holdAtLeast(period));
-    // A later attempt could miss the key of an instance that has run the job.
-    long limit = Math.min(held.holdAtLeast().toNanos(), held.ttl().toNanos()) / 2;
-    return Mono.defer(
-        () -> {
-          long startedAt = timer.now(NANOSECONDS);
-          BooleanSupplier isInTime = () -> timer.now(NANOSECONDS) - startedAt < limit;
-          AtomicBoolean begun = new AtomicBoolean();
-          AtomicReference<@Nullable Throwable> refusal = new AtomicReference<>();
-          return locker
-              .withLock(
-                  key,
-                  held,
-                  lock -> {
-                    begun.set(true);
-                    Throwable retried = refusal.get();
-                    return retried == null || isInTime.getAsBoolean()
-                        ? job.contextWrite(HeldLocks.with(locker, lock))
-                        : Mono.<T>error(retried);
-                  })
-              .retryWhen(
-                  Retry.fixedDelay(Long.MAX_VALUE, OVERLOAD_PAUSE)
-                      .scheduler(timer)
-                      .filter(error -> !begun.get() && isOverload(error) && isInTime.getAsBoolean())
-                      .doBeforeRetry(retry -> refusal.set(retry.failure())))
-              .onErrorResume(
-                  LockNotAcquiredException.class,
-                  notAcquired -> begun.get() ? Mono.error(notAcquired) : Mono.empty());
-        });
+    return Mono.defer(() -> runOnce(held, job, timer.now(NANOSECONDS)));
+  }
+
+  private <T> Mono<T> runOnce(LockOptions held, Mono<T> job, long triggeredAt) {
+    LongSupplier delay = () -> timer.now(NANOSECONDS) - triggeredAt;
+    AtomicBoolean begun = new AtomicBoolean();
+    Function<Throwable, Mono<Long>> pause =
+        error ->
+            Mono.just(error)
+                .filter(refusal -> !begun.get() && isOverload(refusal))
+                .flatMap(refusal -> Mono.delay(OVERLOAD_PAUSE, timer))
+                .filter(tick -> delay.getAsLong() < TriggerDelay.limit(held))
+                .switchIfEmpty(Mono.error(error));
+    return locker
+        .withLock(
+            key,
+            held,
+            lock -> {
+              begun.set(true);
+              return job.contextWrite(HeldLocks.with(locker, lock))
+                  .contextWrite(context -> TriggerDelay.put(context, 0));
+            })
+        .contextWrite(context -> TriggerDelay.put(context, delay.getAsLong()))
+        .retryWhen(Retry.from(retries -> retries.map(RetrySignal::failure).concatMap(pause)))
+        .onErrorResume(
+            LockNotAcquiredException.class,
+            notAcquired -> begun.get() ? Mono.error(notAcquired) : Mono.empty());
   }
 
   private static boolean isOverload(Throwable error) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.reactor;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -48,7 +49,7 @@ class OncePerTest {
     Random random = new Random(7);
     List<Long> runs = new ArrayList<>();
     Mono<Long> job =
-        Mono.fromSupplier(() -> env.time.now(java.util.concurrent.TimeUnit.MILLISECONDS))
+        Mono.fromSupplier(() -> env.time.now(MILLISECONDS))
             .doOnNext(runs::add)
             .delayElement(Duration.ofSeconds(2), env.time);
     for (int instance = 0; instance < 3; instance++) {
@@ -169,36 +170,55 @@ class OncePerTest {
         .hasMessage("holdAtLeast must be shorter than the period of PT1M, was PT1M");
   }
 
-  /** Triggers the job while another call, which also takes this long, fills the locker. */
-  private SignalProbe<Integer> triggerBehindSlowCall(int millis, Duration period) {
+  /** Triggers the job while other calls fill the locker. Each call takes this long. */
+  private SignalProbe<Integer> triggerBehind(int calls, int millis, Duration period) {
     LockStore slow =
         new DelegatingLockStore(env.memory) {
+          private long idleAt;
+
           @Override
           public Mono<Grant> acquire(
               LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+            long now = env.time.now(MILLISECONDS);
+            idleAt = Math.max(idleAt, now) + millis;
             return super.acquire(keys, token, metadata, ttl, fenced)
-                .delayElement(Duration.ofMillis(millis), env.time);
+                .delaySubscription(Duration.ofMillis(idleAt - now), env.time);
           }
         };
     ReactiveLocker limited =
-        ReactiveLocker.builder(slow).timer(env.time).publishOn(env.time).maxWaiters(1).build();
-    env.run(limited.tryAcquire("other"));
+        ReactiveLocker.builder(slow).timer(env.time).publishOn(env.time).maxWaiters(calls).build();
+    for (int i = 0; i < calls; i++) {
+      env.run(limited.tryAcquire("other" + i));
+    }
 
     SignalProbe<Integer> run =
         env.run(Leadership.of(limited, "nightly", OPTIONS, env.time).oncePer(period, Mono.just(1)));
-    env.advanceTime(Duration.ofSeconds(1));
+    env.advanceTime(Duration.ofSeconds(3));
 
     return run;
   }
 
   @Test
   void refusalByAnOverloadedLockerIsRetried() {
-    assertThat(triggerBehindSlowCall(250, PERIOD).value()).isOne();
+    assertThat(triggerBehind(1, 250, PERIOD).value()).isOne();
   }
 
   @Test
-  void retryThatIsGrantedTooLateDoesNotRunTheJob() {
-    SignalProbe<Integer> run = triggerBehindSlowCall(300, Duration.ofSeconds(2));
+  void retryThatIsSentInTimeRunsTheJobDespiteASlowResponse() {
+    assertThat(triggerBehind(1, 300, Duration.ofSeconds(2)).value()).isOne();
+  }
+
+  @Test
+  void refusalIsNotRetriedAfterHalfTheMinimumHold() {
+    SignalProbe<Integer> run = triggerBehind(1, 550, Duration.ofSeconds(2));
+
+    assertThat(run.error(LockStoreException.class).isLimitExceeded()).isTrue();
+  }
+
+  /** The retry comes after 100 ms, and the throttle has room for it after about 550 ms. */
+  @Test
+  void throttleCountsFromTheTriggerAndNotFromTheRetry() {
+    SignalProbe<Integer> run = triggerBehind(120, 5, Duration.ofSeconds(2));
 
     assertThat(run.error(LockStoreException.class).isLimitExceeded()).isTrue();
   }

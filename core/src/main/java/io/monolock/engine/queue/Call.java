@@ -7,7 +7,6 @@ import io.monolock.Lock;
 import io.monolock.LockActivity;
 import io.monolock.LockMode;
 import io.monolock.LockNotAcquiredException;
-import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.engine.lease.Acquisition;
 import io.monolock.engine.lease.Hold;
@@ -19,6 +18,7 @@ import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
 import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.internal.adapter.LockedRequest;
+import io.monolock.internal.adapter.TriggerDelay;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem;
@@ -168,10 +168,10 @@ final class Call implements Subscription, PartSequence.Caller {
 
   /** Returns the time after which a single attempt could repeat what another instance has run. */
   long latestAttempt() {
-    LockOptions options = acquisition.options();
-    // Another instance's key lasts this long. The other half allows for clock skew.
-    long keyLifetime = Math.min(options.holdAtLeast().toNanos(), options.initialTtl().toNanos());
-    return keyLifetime == 0 ? Nanos.NEVER : Nanos.sum(startedAt, keyLifetime / 2);
+    long limit = TriggerDelay.limit(acquisition.options());
+    return limit == 0
+        ? Nanos.NEVER
+        : Nanos.sum(startedAt - TriggerDelay.of(acquisition.context()), limit);
   }
 
   /** Returns whether the caller would wait for the store to recover. */
