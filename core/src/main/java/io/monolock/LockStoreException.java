@@ -45,9 +45,9 @@ public final class LockStoreException extends LockException implements StoreProb
   }
 
   /** Omits the stack trace, because rejecting a caller under overload has to be cheap. */
-  private LockStoreException(Set<String> keys, String limitMessage) {
+  private LockStoreException(Set<String> keys, Reason reason, String limitMessage) {
     super(keys, limitMessage, null, false);
-    this.reason = Reason.UNAVAILABLE;
+    this.reason = reason;
     this.isTransient = true;
     this.isLimitExceeded = true;
   }
@@ -63,6 +63,7 @@ public final class LockStoreException extends LockException implements StoreProb
   public static LockStoreException limitExceeded(Set<String> keys, String setting, int limit) {
     return new LockStoreException(
         keys,
+        Reason.UNAVAILABLE,
         "Cannot wait for the lock on "
             + LockKeys.shown(keys)
             + ": the locker has reached its limit "
@@ -78,11 +79,14 @@ public final class LockStoreException extends LockException implements StoreProb
    *
    * @param keys the requested keys
    * @param waited how long the acquisition has waited
-   * @return a transient error with reason {@code UNAVAILABLE} and no stack trace
+   * @param wasSent whether an attempt was sent, which makes the reason {@code UNKNOWN_OUTCOME}
+   *     instead of {@code UNAVAILABLE}
+   * @return a transient error without a stack trace
    */
-  public static LockStoreException overloaded(Set<String> keys, Duration waited) {
+  public static LockStoreException overloaded(Set<String> keys, Duration waited, boolean wasSent) {
     return new LockStoreException(
         keys,
+        wasSent ? Reason.UNKNOWN_OUTCOME : Reason.UNAVAILABLE,
         "Could not acquire the lock on "
             + LockKeys.shown(keys)
             + " within "

@@ -9,10 +9,7 @@ public interface StoreProblem {
 
   /** The category of a store error. */
   enum Reason {
-    /**
-     * The request was not sent because there was no connection, or an overloaded locker gave up the
-     * acquisition.
-     */
+    /** The request was not sent, because there was no connection or the locker was overloaded. */
     UNAVAILABLE,
     /** A read-only request timed out. */
     TIMEOUT,

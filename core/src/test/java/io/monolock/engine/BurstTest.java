@@ -3,11 +3,14 @@ package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.EXTEND;
+import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
+import static io.monolock.store.StoreProblem.Reason.UNKNOWN_OUTCOME;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.InVirtualTime.SignalProbe;
@@ -270,5 +273,28 @@ class BurstTest {
         .filteredOn(caller -> caller.values.isEmpty())
         .isNotEmpty()
         .allMatch(caller -> caller.error(LockStoreException.class).isLimitExceeded());
+    assertThat(callers.subList(0, (int) env.store.count(ACQUIRE)))
+        .filteredOn(caller -> caller.values.isEmpty())
+        .isNotEmpty()
+        .allMatch(caller -> caller.error(LockStoreException.class).reason() == UNKNOWN_OUTCOME);
+    assertThat(callers.get(299).error(LockStoreException.class).reason()).isEqualTo(UNAVAILABLE);
+  }
+
+  @Test
+  void throttledWaiterForABusyKeyWaitsItsWholeTime() {
+    Lock first = env.get(env.locker.acquire("a", OPTIONS));
+    env.run(env.locker.acquire("a", OPTIONS));
+    env.run(first.release());
+    ReactiveLocker other = env.otherLocker();
+    burst(3_000, key -> other.acquire(key, OPTIONS));
+    burst(3_000, key -> env.locker.acquire(key, OPTIONS.waitAtMost(Duration.ofMinutes(1))));
+    env.store.always(ACQUIRE, oneAtATime(5, new ArrayList<>()));
+    env.advanceTime(Duration.ofSeconds(3));
+
+    SignalProbe<Lock> waiter =
+        env.run(env.locker.acquire("a", OPTIONS.waitAtMost(Duration.ofSeconds(3))));
+    env.advanceTime(Duration.ofMillis(2_999));
+
+    assertThat(waiter.isPending()).isTrue();
   }
 }

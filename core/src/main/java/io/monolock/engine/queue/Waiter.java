@@ -163,9 +163,9 @@ final class Waiter implements PartSequence.Request {
       giveUpAt(Math.min(sendBy, call.latestAttempt()));
     } else {
       responseDeadline = call.waitDeadline();
-      giveUpAt(
-          responseDeadline
-              - Math.min(MAX_TIME_FOR_RESPONSE, (responseDeadline - engine.now()) / 10));
+      long forResponse = Math.min(MAX_TIME_FOR_RESPONSE, (responseDeadline - engine.now()) / 10);
+      // A waiter for busy keys needs its whole time, because a local handoff could still serve it.
+      giveUpAt(admitted ? responseDeadline : responseDeadline - forResponse);
     }
   }
 
@@ -382,7 +382,7 @@ final class Waiter implements PartSequence.Request {
     boolean wasDelayed =
         current.throttle().isDeferred(current) || 2 * throttledFor > engine.now() - requestedAt;
     return wasDelayed && current.throttle().isStoreRespondingSince(requestedAt)
-        ? LockStoreException.overloaded(call.keys().asSet(), call.waited())
+        ? LockStoreException.overloaded(call.keys().asSet(), call.waited(), attempts > 0)
         : storeTimeout();
   }
 
