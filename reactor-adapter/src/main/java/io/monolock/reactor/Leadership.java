@@ -17,8 +17,10 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -261,21 +263,30 @@ public final class Leadership {
   private <T> Mono<T> runOnce(LockOptions held, Mono<T> job, long triggeredAt) {
     LongSupplier delay = () -> timer.now(NANOSECONDS) - triggeredAt;
     AtomicBoolean begun = new AtomicBoolean();
+    AtomicReference<@Nullable Throwable> refusal = new AtomicReference<>();
+    long limit = TriggerDelay.limit(held);
     Function<Throwable, Mono<Long>> pause =
-        error ->
-            Mono.just(error)
-                .filter(refusal -> !begun.get() && isOverload(refusal))
-                .flatMap(refusal -> Mono.delay(OVERLOAD_PAUSE, timer))
-                .filter(tick -> delay.getAsLong() < TriggerDelay.limit(held))
-                .switchIfEmpty(Mono.error(error));
+        error -> {
+          if (begun.get() || !isOverload(error)) {
+            return Mono.error(error);
+          }
+          refusal.set(error);
+          return Mono.delay(OVERLOAD_PAUSE, timer)
+              .filter(tick -> delay.getAsLong() < limit)
+              .switchIfEmpty(Mono.error(error));
+        };
     return locker
         .withLock(
             key,
             held,
             lock -> {
               begun.set(true);
-              return job.contextWrite(HeldLocks.with(locker, lock))
-                  .contextWrite(context -> TriggerDelay.put(context, 0));
+              Throwable retried = refusal.get();
+              // After twice the limit, the key of an instance that has run the job has expired.
+              return retried != null && delay.getAsLong() >= 2 * limit
+                  ? Mono.<T>error(retried)
+                  : job.contextWrite(HeldLocks.with(locker, lock))
+                      .contextWrite(context -> TriggerDelay.put(context, 0));
             })
         .contextWrite(context -> TriggerDelay.put(context, delay.getAsLong()))
         .retryWhen(Retry.from(retries -> retries.map(RetrySignal::failure).concatMap(pause)))

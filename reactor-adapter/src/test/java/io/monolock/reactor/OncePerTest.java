@@ -210,7 +210,15 @@ class OncePerTest {
 
   @Test
   void refusalIsNotRetriedAfterHalfTheMinimumHold() {
-    SignalProbe<Integer> run = triggerBehind(1, 550, Duration.ofSeconds(2));
+    SignalProbe<Integer> run = triggerBehind(120, 5, Duration.ofMillis(360));
+
+    assertThat(run.error(LockStoreException.class)).hasMessageContaining("maxWaiters");
+  }
+
+  /** The retry is sent after 400 ms, and the store runs it after 1,050 ms. */
+  @Test
+  void retryThatIsGrantedAfterTheMinimumHoldDoesNotRunTheJob() {
+    SignalProbe<Integer> run = triggerBehind(2, 350, Duration.ofSeconds(2));
 
     assertThat(run.error(LockStoreException.class).isLimitExceeded()).isTrue();
   }
