@@ -13,7 +13,11 @@ import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
+import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -258,6 +262,53 @@ class BurstTest {
         .hasSizeGreaterThan(350);
     assertThat(callers)
         .filteredOn(caller -> caller.values.isEmpty())
+        .allMatch(caller -> caller.error(LockStoreException.class).isLimitExceeded());
+  }
+
+  @Test
+  void lastingOverloadAlsoServesKeysWithSeveralCallers() {
+    LockOptions options = OPTIONS.waitAtMost(Duration.ofSeconds(3));
+    env.store.always(ACQUIRE, oneAtATime(5, new ArrayList<>()));
+    List<SignalProbe<Integer>> callers = new ArrayList<>();
+
+    for (int i = 0; i < 6_000; i++) {
+      callers.add(env.run(env.locker.withLock("key" + i, options, Mono.just(1))));
+      callers.add(env.run(env.locker.withLock("key" + (i - 250), options, Mono.just(1))));
+      env.advanceTime(Duration.ofMillis(2));
+    }
+    env.advanceTime(options.waitAtMost());
+
+    assertThat(callers.subList(8_000, 10_000))
+        .filteredOn(caller -> !caller.values.isEmpty())
+        .hasSizeGreaterThan(350);
+  }
+
+  @Test
+  void overloadIsNotReportedAsLaggingReplicas() {
+    CallOutcome server = oneAtATime(5, new ArrayList<>());
+    LockStore lagging =
+        new DelegatingLockStore(env.memory) {
+          @Override
+          public boolean areReplicasLagging(LockKeys keys) {
+            return true;
+          }
+
+          @Override
+          public Mono<Grant> acquire(
+              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+            return server.of(super.acquire(keys, token, metadata, ttl, fenced));
+          }
+        };
+    ReactiveLocker locker =
+        ReactiveLocker.builder(lagging).timer(env.time).publishOn(env.time).build();
+    LockOptions options = OPTIONS.waitAtMost(Duration.ofMillis(500));
+
+    List<SignalProbe<Lock>> callers = burst(300, key -> locker.acquire(key, options));
+    env.advanceTime(options.waitAtMost());
+
+    assertThat(callers)
+        .filteredOn(caller -> caller.values.isEmpty())
+        .isNotEmpty()
         .allMatch(caller -> caller.error(LockStoreException.class).isLimitExceeded());
   }
 

@@ -389,6 +389,7 @@ final class Call implements Subscription, PartSequence.Caller {
   private boolean isHeldUpByReplicas(LockStoreException failure) {
     return failure.reason() == StoreProblem.Reason.UNKNOWN_OUTCOME
         && failure.isTransient()
+        && !failure.isLimitExceeded()
         && acquisition.parts().stream().anyMatch(store::areReplicasLagging);
   }
 

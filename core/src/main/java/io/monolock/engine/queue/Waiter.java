@@ -163,9 +163,18 @@ final class Waiter implements PartSequence.Request {
       giveUpAt(Math.min(sendBy, call.latestAttempt()));
     } else {
       responseDeadline = call.waitDeadline();
-      long forResponse = Math.min(MAX_TIME_FOR_RESPONSE, (responseDeadline - engine.now()) / 10);
-      // A waiter for busy keys needs its whole time, because a local handoff could still serve it.
-      giveUpAt(admitted ? responseDeadline : responseDeadline - forResponse);
+      long forResponse = Math.min(MAX_TIME_FOR_RESPONSE, (responseDeadline - requestedAt) / 10);
+      engine.timers().cancel(timeout);
+      timeout = engine.timers().at(responseDeadline - forResponse, this::giveUpIfOverloaded);
+    }
+  }
+
+  /** A waiter for busy keys gets its whole time, because a local handoff could still serve it. */
+  private void giveUpIfOverloaded() {
+    if (currentError() instanceof LockStoreException error && error.isLimitExceeded()) {
+      giveUp(error);
+    } else {
+      giveUpAt(responseDeadline);
     }
   }
 
