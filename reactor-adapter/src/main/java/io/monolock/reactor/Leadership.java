@@ -264,7 +264,6 @@ public final class Leadership {
     LongSupplier delay = () -> timer.now(NANOSECONDS) - triggeredAt;
     AtomicBoolean begun = new AtomicBoolean();
     AtomicReference<@Nullable Throwable> refusal = new AtomicReference<>();
-    long limit = TriggerDelay.limit(held);
     Function<Throwable, Mono<Long>> pause =
         error -> {
           if (begun.get() || !isOverload(error)) {
@@ -272,7 +271,7 @@ public final class Leadership {
           }
           refusal.set(error);
           return Mono.delay(OVERLOAD_PAUSE, timer)
-              .filter(tick -> delay.getAsLong() < limit)
+              .filter(tick -> delay.getAsLong() < TriggerDelay.limit(held))
               .switchIfEmpty(Mono.error(error));
         };
     return locker
@@ -282,8 +281,8 @@ public final class Leadership {
             lock -> {
               begun.set(true);
               Throwable retried = refusal.get();
-              // After twice the limit, the key of an instance that has run the job has expired.
-              return retried != null && delay.getAsLong() >= 2 * limit
+              // After the minimum hold, the key of an instance that has run the job has expired.
+              return retried != null && delay.getAsLong() >= held.holdAtLeast().toNanos()
                   ? Mono.<T>error(retried)
                   : job.contextWrite(HeldLocks.with(locker, lock))
                       .contextWrite(context -> TriggerDelay.put(context, 0));

@@ -172,6 +172,11 @@ class OncePerTest {
 
   /** Triggers the job while other calls fill the locker. Each call takes this long. */
   private SignalProbe<Integer> triggerBehind(int calls, int millis, Duration period) {
+    return triggerBehind(calls, millis, period, OPTIONS);
+  }
+
+  private SignalProbe<Integer> triggerBehind(
+      int calls, int millis, Duration period, LockOptions options) {
     LockStore slow =
         new DelegatingLockStore(env.memory) {
           private long idleAt;
@@ -192,7 +197,7 @@ class OncePerTest {
     }
 
     SignalProbe<Integer> run =
-        env.run(Leadership.of(limited, "nightly", OPTIONS, env.time).oncePer(period, Mono.just(1)));
+        env.run(Leadership.of(limited, "nightly", options, env.time).oncePer(period, Mono.just(1)));
     env.advanceTime(Duration.ofSeconds(3));
 
     return run;
@@ -221,6 +226,11 @@ class OncePerTest {
     SignalProbe<Integer> run = triggerBehind(2, 350, Duration.ofSeconds(2));
 
     assertThat(run.error(LockStoreException.class).isLimitExceeded()).isTrue();
+  }
+
+  @Test
+  void retryThatIsGrantedWithinTheMinimumHoldRunsTheJobEvenAfterATtl() {
+    assertThat(triggerBehind(2, 350, PERIOD, OPTIONS.ttl(Duration.ofSeconds(1))).value()).isOne();
   }
 
   /** The retry comes after 100 ms, and the throttle has room for it after about 550 ms. */
