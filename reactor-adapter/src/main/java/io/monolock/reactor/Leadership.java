@@ -288,7 +288,8 @@ public final class Leadership {
                       .contextWrite(context -> TriggerDelay.put(context, 0));
             })
         .contextWrite(context -> TriggerDelay.put(context, delay.getAsLong()))
-        .retryWhen(Retry.from(retries -> retries.map(RetrySignal::failure).concatMap(pause)))
+        .retryWhen(
+            Retry.from(retries -> retries.map(RetrySignal::failure).concatMap(pause).onErrorStop()))
         .onErrorResume(
             LockNotAcquiredException.class,
             notAcquired -> begun.get() ? Mono.error(notAcquired) : Mono.empty());
