@@ -13,6 +13,9 @@ import io.monolock.spring.Locked.OnBusy;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import net.javacrumbs.shedlock.core.LockAssert;
 import net.javacrumbs.shedlock.core.LockExtender;
@@ -64,6 +67,16 @@ class ShedLockAnnotationsTest {
 
     @Locked(key = Jobs.REPORT_KEY, onBusy = OnBusy.SKIP, ttl = "1s", maxHold = "1s")
     public void withShortLimit(Runnable work) {
+      work.run();
+    }
+
+    @Locked(
+        key = Jobs.REPORT_KEY,
+        onBusy = OnBusy.SKIP,
+        ttl = "1s",
+        maxHold = "1s",
+        interruptOnLoss = false)
+    public void withoutInterrupt(Runnable work) {
       work.run();
     }
 
@@ -143,8 +156,16 @@ class ShedLockAnnotationsTest {
   }
 
   @Test
-  void blockingJobKeepsRunningWithoutItsLockAfterMaxHold() {
-    Runnable overrun = () -> eventually().until(() -> trigger(old, "report").isPresent());
+  void blockingJobIsInterruptedAfterMaxHold() {
+    AtomicBoolean interrupted = new AtomicBoolean();
+    Runnable overrun =
+        () -> {
+          try {
+            new CountDownLatch(1).await(1, TimeUnit.MINUTES);
+          } catch (InterruptedException e) {
+            interrupted.set(true);
+          }
+        };
 
     // On a slow machine, a lease this short can expire before it is granted.
     deploy(
@@ -153,6 +174,22 @@ class ShedLockAnnotationsTest {
                 .untilAsserted(
                     () -> {
                       assertThatThrownBy(() -> reports.withShortLimit(overrun))
+                          .isInstanceOf(LockLostException.class);
+                      assertThat(interrupted).isTrue();
+                    }));
+  }
+
+  @Test
+  void jobThatIsNotInterruptedKeepsRunningWithoutItsLockAfterMaxHold() {
+    Runnable overrun = () -> eventually().until(() -> trigger(old, "report").isPresent());
+
+    // On a slow machine, a lease this short can expire before it is granted.
+    deploy(
+        reports ->
+            eventually()
+                .untilAsserted(
+                    () -> {
+                      assertThatThrownBy(() -> reports.withoutInterrupt(overrun))
                           .isInstanceOf(LockLostException.class);
                       assertThat(instances.ttl(Jobs.REPORT_KEY))
                           .isGreaterThan(Duration.ofMinutes(1));
