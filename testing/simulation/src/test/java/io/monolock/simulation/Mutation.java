@@ -58,18 +58,18 @@ enum Mutation {
   /** Returns where the search starts, to save time: a seed that is known to expose the bug. */
   int firstSeed() {
     return switch (this) {
-      case WAKE_UP_DURING_ATTEMPT_IS_DROPPED -> 337;
-      case SHARED_EXTENSION_OMITS_LOCK_KEY -> 31;
-      case ONE_PERMIT_TOO_MANY -> 35;
-      case READERS_PASS_WRITERS -> 281;
+      case WAKE_UP_DURING_ATTEMPT_IS_DROPPED -> 1_552;
+      case SHARED_EXTENSION_OMITS_LOCK_KEY -> 34;
+      case ONE_PERMIT_TOO_MANY -> 81;
+      case READERS_PASS_WRITERS -> 437;
       case LEAVING_KEEPS_ENTRY -> 16;
       case FENCING_TOKEN_IS_REUSED -> 30;
       case GRANT_KEEPS_TICKET -> 233;
-      case TRANSFER_IGNORES_QUEUE -> 95;
+      case TRANSFER_IGNORES_QUEUE -> 136;
       case OVERFLOW_IS_SERVED_LAST_FIRST -> 62;
       case PERMIT_WAITER_IGNORES_HOLDERS -> 35;
       case WAITER_STOPS_LISTENING -> 222;
-      case WAITING_TIME_IS_NOT_REPORTED -> 17;
+      case WAITING_TIME_IS_NOT_REPORTED -> 34;
       case HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE -> 355;
       case INHERITED_ENTRY_STAYS -> 391;
       case PARKED_ATTEMPT_NEEDS_NO_ENTRY -> 324;

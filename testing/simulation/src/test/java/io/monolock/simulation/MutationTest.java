@@ -33,8 +33,7 @@ class MutationTest {
 
     @Override
     public Optional<String> get() {
-      return LongStream.range(0, MAX_SEEDS)
-          .map(i -> 1 + (firstSeed - 1 + i) % MAX_SEEDS)
+      return LongStream.range(firstSeed, firstSeed + MAX_SEEDS)
           .filter(seed -> !needsLoad || Plan.of(seed).load() != null)
           .mapToObj(seed -> signature(seed).map(found -> seed + " " + found))
           .flatMap(Optional::stream)
