@@ -17,6 +17,7 @@ import picocli.CommandLine;
 
 /** Runs the program. {@code -Dchaos.seconds} sets the length of the long run, 60 by default. */
 @Tag("thorough")
+@Timeout(180) // The default would end LONG_RUN early.
 class ChaosTest {
 
   private static final String SEED = System.getProperty("chaos.seed", "1");
