@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import net.javacrumbs.shedlock.core.LockAssert;
 import net.javacrumbs.shedlock.core.LockExtender;
@@ -181,7 +182,14 @@ class ShedLockAnnotationsTest {
 
   @Test
   void jobThatIsNotInterruptedKeepsRunningWithoutItsLockAfterMaxHold() {
-    Runnable overrun = () -> eventually().until(() -> trigger(old, "report").isPresent());
+    AtomicBoolean interrupted = new AtomicBoolean();
+    Runnable overrun =
+        () -> {
+          while (!Thread.currentThread().isInterrupted() && trigger(old, "report").isEmpty()) {
+            LockSupport.parkNanos(Duration.ofMillis(20).toNanos());
+          }
+          interrupted.compareAndSet(false, Thread.currentThread().isInterrupted());
+        };
 
     // On a slow machine, a lease this short can expire before it is granted.
     deploy(
@@ -194,6 +202,8 @@ class ShedLockAnnotationsTest {
                       assertThat(instances.ttl(Jobs.REPORT_KEY))
                           .isGreaterThan(Duration.ofMinutes(1));
                     }));
+
+    assertThat(interrupted).isFalse();
   }
 
   @Test
