@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.functions
 
-import io.monolock.LockActivity
-import io.monolock.blocking.BlockingLocker
-import io.monolock.coroutines.HeldLock
+import io.monolock.LockActivity.State.WAITING
+import io.monolock.LockNotAcquiredException
 import io.monolock.coroutines.suspending
 import io.monolock.coroutines.withLock
 import io.monolock.reactor.ReentrantLocker
 import io.monolock.spring.Locked
-import kotlinx.coroutines.CoroutineName
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Dispatchers
@@ -21,12 +19,10 @@ import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.delay
 import kotlinx.coroutines.flow.collect
 import kotlinx.coroutines.flow.flow
-import kotlinx.coroutines.flow.flowOn
 import kotlinx.coroutines.future.await
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingle
 import kotlinx.coroutines.reactor.mono
-import kotlinx.coroutines.runBlocking
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeoutOrNull
 import org.assertj.core.api.Assertions.assertThat
@@ -39,8 +35,8 @@ import org.springframework.beans.factory.getBean
 import org.springframework.scheduling.annotation.EnableScheduling
 import org.springframework.scheduling.annotation.Scheduled
 import reactor.core.publisher.Mono
-import reactor.core.scheduler.Schedulers
 import java.util.concurrent.CompletableFuture
+import java.util.concurrent.CopyOnWriteArrayList
 import java.util.concurrent.Executors
 import java.util.concurrent.TimeUnit.MILLISECONDS
 import java.util.concurrent.atomic.AtomicInteger
@@ -255,41 +251,14 @@ class CancelledFunctionTest {
       }
     }
 
-  private suspend fun lockThroughEveryApi(key: String) {
-    orders.locked(key) {}
-    locker.withLock(key) {}
-    checkNotNull(locker.tryWithLock(key) {})
-    orders.mono(key).awaitSingle()
-    locker.reactive.withLock(key, locker.options {}) { Mono.just(1) }.awaitSingle()
-    orders.future(key).await()
-    withContext(Dispatchers.IO) {
-      orders.blocking(key)
-      BlockingLocker.of(locker.reactive).acquire("$key-3").use {
-        orders
-          .mono(key)
-          .subscribeOn(Schedulers.parallel())
-          .contextWrite(it.context())
-          .block()
-      }
-      orders.mono(key).block()
-      orders.mono(key).toFuture().get()
-      runBlocking { orders.locked("$key-3") { orders.locked(key) {} } }
-      runBlocking { locker.withLock("$key-3") { orders.future(key).await() } }
-      checkNotNull(runBlocking { locker.tryWithLock(key) {} })
-      BlockingLocker.of(locker.reactive).acquire(key).close()
-    }
-  }
-
   @TestFactory
-  fun cleanupReentersAheadOfQueuedRival() =
+  fun reentrantCleanupRunsAheadOfQueuedRival() =
     scopes.each { key, scope ->
-      val work = SlowToStop { lockThroughEveryApi(key) }
+      val work = SlowToStop { reentrant.withLock(key) {} }
       val caller = launch(Dispatchers.Unconfined) { scope(key, work::run) }
       work.started.join()
       val rival = launch { orders.locked(key) {} }
-      while (locker.reactive.activity().none { it.state() == LockActivity.State.WAITING }) {
-        delay(5)
-      }
+      awaitWaiter(key)
       caller.cancelAndJoin()
       work.cleanedUp.join()
       shop.assertStaysLocked(key)
@@ -298,103 +267,60 @@ class CancelledFunctionTest {
     }
 
   @TestFactory
-  fun lockIsReleasedForCleanupThatCannotReenter() =
-    listOf(
-      scope("upgrade") { key, body -> orders.locked(key, body) },
-      scope(
-        "fencing",
-      ) { key, body -> locker.withLock(key, locker.options { fenced = true }) { body() } },
-      scope("more keys") { key, body -> locker.withLock(listOf(key, "$key-2")) { body() } },
-      scope("permits") { key, body ->
-        val semaphore = locker.mutex(key, locker.options { permits = 3 })
-        semaphore.withLock { semaphore.withLock { body() } }
-      },
-      scope("minimum hold") { key, body ->
-        locker.withLock(
-          key,
-          locker.options {
-            holdAtLeast =
-              10.milliseconds
-          },
-        ) { body() }
-      },
-    ).each { key, cleanup ->
-      for (outer in listOf(orders::reading, orders::locked)) {
-        var ran = false
-        val work = SlowToStop { cleanup(key) { ran = true } }.apply { mayEnd.complete() }
-        cancelOnceStarted(work.started) { outer(key, work::run) }
-        work.cleanedUp.join()
-        assertThat(ran).isTrue()
-      }
-    }
-
-  @Test
-  fun nestedCleanupsReenterDifferentKeysAndShareReadLock() =
-    shop.test { key ->
+  fun cleanupThatLocksItsKeyAgainTimesOutUnderTheLock() =
+    listOf(locked, withLock).each { key, scope ->
+      var error: Throwable? = null
+      val briefly = locker.options { waitAtMost = 100.milliseconds }
       val work =
-        SlowToStop {
-          orders.locked(key) { orders.locked("$key-2") {} }
-          orders.reading(key) { orders.reading(key) {} }
-        }
-      cancelOnceStarted(work.started) {
-        locker.withLock(listOf(key, "$key-2")) { orders.proxied(work::run) }
-      }
+        SlowToStop { error = runCatching { locker.withLock(key, briefly) {} }.exceptionOrNull() }
+      cancelOnceStarted(work.started) { scope(key, work::run) }
       assertHeldUntilEnd(key, work)
+      assertThat(error)
+        .isInstanceOf(LockNotAcquiredException::class.java)
+        .hasMessageContaining("ReentrantLocker")
     }
 
-  @Test
-  fun earlyReleaseLeavesKeyThatCleanupHasReentered() =
-    shop.test { key ->
-      val fenced = locker.options { fenced = true }
-      val work =
-        SlowToStop {
-          orders.locked(key) { locker.withLock("$key-2", fenced) { shop.assertStaysLocked(key) } }
-        }
+  @TestFactory
+  fun followUpJobWaitsForCancelledFunctionBehindEarlierRival() =
+    listOf(locked, withLock).each { key, scope ->
+      val work = SlowToStop()
+      val order = CopyOnWriteArrayList<String>()
+      val mayFollow = Job()
+      val followed = Job()
       cancelOnceStarted(work.started) {
-        locker.withLock(listOf(key, "$key-2")) { orders.proxied(work::run) }
+        scope(key) {
+          CoroutineScope(currentCoroutineContext() + Job()).launch {
+            mayFollow.join()
+            orders.locked(key) { order += "follow-up" }
+            followed.complete()
+          }
+          work.run()
+        }
       }
-      work.cleanedUp.join()
-      shop.awaitFree(key)
+      launch { orders.locked(key) { order += "rival" } }
+      awaitWaiter(key)
+      mayFollow.complete()
+
+      shop.assertStaysLocked(key)
+      order += "function"
       work.mayEnd.complete()
+      followed.join()
+
+      assertThat(order).containsExactly("function", "rival", "follow-up")
     }
+
+  private suspend fun awaitWaiter(key: String) {
+    while (locker.reactive.activity().none { it.state() == WAITING && key in it.keys() }) {
+      delay(5)
+    }
+  }
 
   @Test
   fun refusedAttemptInCleanupDoesNotEndLock() =
     shop.test { key ->
-      val work =
-        SlowToStop { orders.locked(key) { assertThat(locker.tryWithLock(key) {}).isNull() } }
+      val work = SlowToStop { assertThat(locker.tryWithLock(key) {}).isNull() }
       cancelOnceStarted(work.started) { orders.locked(key, work::run) }
       assertHeldUntilEnd(key, work)
-    }
-
-  @Test
-  fun reenteringCleanupKeepsItsOwnOptionsAndOutlivesFunction() =
-    shop.test { key ->
-      val started = Job()
-      val mayEnd = Job()
-      val ended = Job()
-      val undo: Body = {
-        started.complete()
-        mayEnd.join()
-        ended.complete()
-      }
-      val work = SlowToStop { cancelOnceStarted(started) { orders.finishing(key, undo) } }
-      work.mayEnd.complete()
-      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
-      work.cleanedUp.join()
-      shop.assertStaysLocked(key)
-      mayEnd.complete()
-      ended.join()
-      shop.awaitFree(key)
-    }
-
-  @Test
-  fun handleThatCleanupNeverReleasesExpires() =
-    shop.test { key ->
-      val work = SlowToStop { locker.acquire(key, 3000.milliseconds) }.apply { mayEnd.complete() }
-      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
-      work.cleanedUp.join()
-      shop.awaitFree(key)
     }
 
   @Test
@@ -491,36 +417,6 @@ class CancelledFunctionTest {
     }
 
   @Test
-  fun blockingCleanupReentersAfterFlowOn() =
-    shop.test { key ->
-      val work =
-        SlowToStop {
-          withContext(Dispatchers.IO) {
-            flow { emit(delay(1)) }.flowOn(CoroutineName("undo")).collect()
-            orders.mono(key).block()
-          }
-        }
-      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
-      assertHeldUntilEnd(key, work)
-    }
-
-  @Test
-  fun reentryDoesNotHideLoss() =
-    shop.test { key ->
-      var valid: Boolean? = null
-      val work =
-        SlowToStop {
-          shop.delete(key)
-          orders.locked(key) {}
-          valid = HeldLock.current()?.isValid
-        }
-      work.mayEnd.complete()
-      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
-      work.cleanedUp.join()
-      assertThat(valid).isFalse()
-    }
-
-  @Test
   fun nestedCleanupTakesAnotherPermit() =
     shop.test { key ->
       val semaphore = locker.mutex(key, locker.options { permits = 10 })
@@ -530,18 +426,6 @@ class CancelledFunctionTest {
       cancelOnceStarted(work.started) { semaphore.withLock { orders.proxied(work::run) } }
       work.cleanedUp.join()
       assertThat(ran).isTrue()
-    }
-
-  @Test
-  fun concurrentCleanupsExcludeEachOther() =
-    shop.test { key ->
-      var stock = 0
-      val restock: Body = { stock = stock.also { delay(20) } + 1 }
-      val work =
-        SlowToStop { coroutineScope { repeat(3) { launch { orders.locked(key, restock) } } } }
-      cancelOnceStarted(work.started) { orders.locked(key, work::run) }
-      assertHeldUntilEnd(key, work)
-      assertThat(stock).isEqualTo(3)
     }
 
   @Test

@@ -100,9 +100,6 @@ class Shop(
 
     @Locked(keys = ["#p0"])
     open fun future(key: String): CompletableFuture<String> = CompletableFuture.completedFuture(key)
-
-    @Locked(keys = ["#p0"])
-    open fun blocking(key: String): String = key
   }
 
   interface Port {
@@ -156,8 +153,6 @@ class Shop(
     delay(200)
     assertThat(isLocked(key)).describedAs("locked").isTrue()
   }
-
-  suspend fun delete(key: String) = withContext(Dispatchers.IO) { redis.commandAsLong("DEL", key) }
 
   suspend fun awaitFree(key: String) {
     while (isLocked(key)) {

@@ -39,8 +39,8 @@ class Generator(
     return when (random.nextInt(20)) {
       in 0..2 -> scope(place)
       in 3..4 -> Proxied(steps(place))
-      in 5..6 -> Proxied(listOf(compensate(place, held)))
-      7 -> compensate(place, held)
+      in 5..6 -> Proxied(listOf(Finally(steps(place), listOf(Reenter(held, steps(place))))))
+      7 -> followUp(place, held)
       in 8..9 -> Fork(steps(place), steps(place))
       in 10..11 -> TimeLimit(millis(30), steps(place))
       12 -> dispatch(steps(place))
@@ -73,12 +73,12 @@ class Generator(
     place: Place,
   ) = Scope(Scope.Kind.entries.random(random), key, steps(place.copy(held = key)))
 
-  private fun compensate(
+  private fun followUp(
     place: Place,
     key: Key,
   ): Step {
-    val cleanup =
+    val request =
       if (oneIn(3)) Call(Call.Kind.entries.random(random), key) else scopeOn(key, place)
-    return Compensate(steps(place), cleanup)
+    return FollowUp(millis(100), request)
   }
 }

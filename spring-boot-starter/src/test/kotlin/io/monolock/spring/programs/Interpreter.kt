@@ -21,7 +21,6 @@ import kotlinx.coroutines.flow.collect
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.flowOn
 import kotlinx.coroutines.future.await
-import kotlinx.coroutines.job
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.withContext
@@ -29,6 +28,8 @@ import kotlinx.coroutines.withTimeoutOrNull
 import reactor.core.publisher.Mono
 import java.time.Duration
 import java.util.concurrent.atomic.AtomicInteger
+import kotlin.coroutines.CoroutineContext
+import kotlin.coroutines.EmptyCoroutineContext
 
 /**
  * Runs one program. Whenever it gets a lock, a rival asks for that key, in this instance or in
@@ -44,17 +45,16 @@ class Interpreter(
    * What surrounds a step.
    *
    * @property protecting the holders whose locks must outlast the step
-   * @property functions the proxied functions since the innermost scope on a contended key
    */
   private data class Frame(
     val around: List<Holder> = listOf(),
     val protecting: List<Holder> = listOf(),
-    val functions: List<Job> = listOf(),
   )
 
   private class PlannedFailure : RuntimeException()
 
   val oracle = Oracle()
+  val followUps = AtomicInteger()
   private val service = instance.service
   private val locker = instance.locker
   private val background = CoroutineScope(SupervisorJob() + Dispatchers.Default)
@@ -84,7 +84,7 @@ class Interpreter(
 
   /** A closing locker does not wait for a lost lock, whose second key is then left to expire. */
   private fun keysToRelease(): List<String> {
-    val lost = oracle.keysThatMayEnd(LockLostException.Reason.TAKEN)
+    val lost = oracle.keysThatMayBeLost()
     val withSecondKey = oracle.keys().filterNot { program.closeAfter != null && it in lost }
     return oracle.keys().map { it.name } + withSecondKey.map { it.name + SECOND_KEY }
   }
@@ -100,10 +100,13 @@ class Interpreter(
     } ?: oracle.report(fault)
   }
 
-  private fun start(body: Body) {
+  private fun start(
+    context: CoroutineContext = EmptyCoroutineContext,
+    body: Body,
+  ) {
     running.incrementAndGet()
     background
-      .launch { runCatching { body() }.onFailure(::check) }
+      .launch(context) { runCatching { body() }.onFailure(::check) }
       .invokeOnCompletion { running.decrementAndGet() }
   }
 
@@ -115,10 +118,7 @@ class Interpreter(
         }
 
         is LockLostException -> {
-          oracle
-            .keysThatMayEnd(
-              error.reason(),
-            ).any { it.name in error.keys() }
+          oracle.keysThatMayBeLost().any { it.name in error.keys() }
         }
 
         is LockerClosedException -> {
@@ -154,22 +154,19 @@ class Interpreter(
     when (step) {
       is Work -> work(step, frame)
       is Scope -> scope(step, frame)
-      is Call -> call(step, frame)
+      is Call -> call(step)
       is Reenter -> reenter(step, frame)
-      is Proxied -> service.proxied { run(step.body, frame.inFunction()) }
+      is Proxied -> service.proxied { run(step.body, frame) }
       is Dispatch -> dispatch(step) { run(step.body, frame) }
       is Fork -> fork(step, frame)
       is TimeLimit -> withTimeoutOrNull(step.millis) { run(step.body, frame) }
       is Finally -> withCleanup(step.body, frame) { run(step.cleanup, frame) }
-      is Compensate -> withCleanup(step.body, frame) { compensate(step, frame) }
+      is FollowUp -> followUp(step)
       is Catch -> catching(step, frame)
       is Throw -> throw PlannedFailure()
       is Lose -> lose(step)
     }
   }
-
-  private suspend fun Frame.inFunction() =
-    copy(functions = functions + currentCoroutineContext().job)
 
   private suspend fun work(
     step: Work,
@@ -194,21 +191,13 @@ class Interpreter(
     frame: Frame,
   ) {
     val kind = step.kind
-    val holder = Holder(kind.name, step.key, kind.reads, frame.around)
+    val holder = Holder(kind.name, step.key, kind.reads)
     // The outer locks do not wait for a function that continues through finishOnCancel.
     val outer = if (kind == Scope.Kind.LOCKED_FINISH) listOf() else frame.protecting
-    val functions = if (step.key.isContended) listOf() else frame.functions
-    val inside = Frame(frame.around + holder, outer + holder, functions)
-    oracle.onRequest(holder, kind.canBorrow)
+    oracle.onRequest(holder)
     underLock(kind, step.key.name) {
-      val function = currentCoroutineContext().job.takeIf { kind.isAnnotated }
-      val ended = Job()
-      onGrant(holder) { ended.isCompleted || function?.isCancelled == true }
-      try {
-        run(step.body, if (kind.isAnnotated) inside.inFunction() else inside)
-      } finally {
-        ended.complete()
-      }
+      onGrant(holder)
+      run(step.body, Frame(frame.around + holder, outer + holder))
     }
   }
 
@@ -231,35 +220,29 @@ class Interpreter(
     }
   }
 
-  private fun onGrant(
-    holder: Holder,
-    hasBodyEnded: () -> Boolean,
-  ) {
-    oracle.onGrant(holder, hasBodyEnded)
+  private fun onGrant(holder: Holder) {
+    oracle.onGrant(holder)
     val rivalLocker = if (grants.incrementAndGet() % 2 == 0) locker else otherLocker
     start {
-      val rival = Holder("rival", holder.key, reads = false, around = listOf())
-      oracle.onRequest(rival, canBorrow = true)
+      val rival = Holder("rival", holder.key, reads = false)
+      oracle.onRequest(rival)
       rivalLocker.withLock(holder.key.name) { lock ->
         lock.token() // Prevents a local handoff, which could pass a deleted key to the next rival.
-        oracle.onGrant(rival) { false }
+        oracle.onGrant(rival)
         work(Work(millis = 1, blocks = false), Frame(protecting = listOf(rival)))
       }
     }
   }
 
-  private suspend fun call(
-    step: Call,
-    frame: Frame,
-  ) {
+  private suspend fun call(step: Call) {
     val key = step.key.name
-    val holder = Holder(step.kind.name, step.key, reads = false, frame.around)
+    val holder = Holder(step.kind.name, step.key, reads = false)
     val body =
       Mono
         .delay(Duration.ofMillis(3))
-        .doFirst { onGrant(holder) { false } }
+        .doFirst { onGrant(holder) }
         .doOnNext { oracle.onWork(holder) }
-    oracle.onRequest(holder, canBorrow = true)
+    oracle.onRequest(holder)
     when (step.kind) {
       Call.Kind.AWAITED_MONO -> service.mono(key, body).awaitSingleOrNull()
       Call.Kind.BLOCKED_MONO -> withContext(BLOCKING) { service.mono(key, body).block() }
@@ -273,9 +256,7 @@ class Interpreter(
     frame: Frame,
   ) {
     val options = locker.options { shared = frame.around.last { it.key == step.key }.reads }
-    instance.reentrant.withLock(step.key.name, options) {
-      run(step.body, frame.copy(functions = listOf()))
-    }
+    instance.reentrant.withLock(step.key.name, options) { run(step.body, frame) }
   }
 
   private suspend fun dispatch(
@@ -305,13 +286,11 @@ class Interpreter(
     withContext(NonCancellable) { cleanup() }
   }
 
-  /** Unless a function was cancelled, the body that holds the key would wait for this cleanup. */
-  private suspend fun compensate(
-    step: Compensate,
-    frame: Frame,
-  ) {
-    if (frame.functions.any { it.isCancelled }) {
-      run(listOf(step.cleanup), frame)
+  private suspend fun followUp(step: FollowUp) {
+    followUps.incrementAndGet()
+    start(currentCoroutineContext().minusKey(Job) + Dispatchers.Default) {
+      delay(step.after)
+      run(listOf(step.request), Frame())
     }
   }
 

@@ -1,38 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.programs
 
-import io.monolock.LockLostException
-import io.monolock.LockLostException.Reason.RELEASED
-
-/**
- * One request for a lock, and its possession once it is granted.
- *
- * @property around the holders whose scopes contain the request
- */
+/** One request for a lock, and its possession once it is granted. */
 class Holder(
   val name: String,
   val key: Key,
   val reads: Boolean,
-  val around: List<Holder>,
 ) {
-  /** Null until the lock is granted. */
-  var hasBodyEnded: (() -> Boolean)? = null
+  var isGranted = false
   var mayBeLost = false
-  var mayBeReleasedForCleanup = false
 
-  /** The unrelated holders that have received the key since this one did. */
+  /** The holders that have received the key since this one did. */
   val successors = mutableListOf<Holder>()
 
   override fun toString() = "$name on $key"
 }
 
 /**
- * Checks the rules in the KDoc of `SuspendingLocker.withLock`:
- *
- * 1. No unrelated caller gets a key while work runs under it, even in a cancelled function.
- * 2. Cleanup gets the key only once the body that acquired it has ended.
- *
- * The KDoc has two exceptions: a lock that is lost, and a lock that is released for cleanup.
+ * Checks that no other caller gets a key while work runs under it, even in a cancelled function,
+ * unless the lock is lost.
  */
 class Oracle {
   private val holders = mutableListOf<Holder>()
@@ -45,17 +31,8 @@ class Oracle {
   @Synchronized
   fun keys(): Set<Key> = holders.map { it.key }.toSet()
 
-  /** A scope that has reentered a lock is told if that lock is released for cleanup. */
   @Synchronized
-  fun keysThatMayEnd(reason: LockLostException.Reason): List<Key> =
-    holders
-      .filter { it.mayBeLost || (it.mayBeReleasedForCleanup && reason == RELEASED) }
-      .map { it.key }
-
-  /** Counts the cleanups that have received the key of a scope around them. */
-  @Synchronized
-  fun servedCleanups() =
-    holders.count { it.hasBodyEnded != null && it.around.any { outer -> outer.key == it.key } }
+  fun keysThatMayBeLost(): List<Key> = holders.filter { it.mayBeLost }.map { it.key }
 
   @Synchronized
   fun report(fault: String) {
@@ -63,39 +40,23 @@ class Oracle {
   }
 
   @Synchronized
-  fun onRequest(
-    holder: Holder,
-    canBorrow: Boolean,
-  ) {
+  fun onRequest(holder: Holder) {
     holder.mayBeLost = holder.key in deletions
     holders += holder
-    val lenders = holder.around.filter { it.key == holder.key }
-    lenders
-      .takeLastWhile { !canBorrow || (it.reads && !holder.reads) }
-      .forEach { it.mayBeReleasedForCleanup = true }
   }
 
   @Synchronized
-  fun onGrant(
-    holder: Holder,
-    hasBodyEnded: () -> Boolean,
-  ) {
-    for (earlier in holders.filter { it.key == holder.key && !(it.reads && holder.reads) }) {
-      val hasEnded = earlier.hasBodyEnded ?: continue
-      if (earlier !in holder.around) {
-        earlier.successors += holder
-      } else if (!hasEnded() && !earlier.mayBeLost) {
-        report("cleanup $holder runs beside the body of $earlier")
-      }
-    }
-    holder.hasBodyEnded = hasBodyEnded
+  fun onGrant(holder: Holder) {
+    holders
+      .filter { it.isGranted && it.key == holder.key && !(it.reads && holder.reads) }
+      .forEach { it.successors += holder }
+    holder.isGranted = true
   }
 
   /** Checks that work may use the data under a lock now. */
   @Synchronized
   fun onWork(holder: Holder) {
-    val wasReleased = holder.mayBeReleasedForCleanup && checkNotNull(holder.hasBodyEnded)()
-    if (!holder.mayBeLost && !wasReleased) {
+    if (!holder.mayBeLost) {
       holder.successors.find { !it.mayBeLost }?.let { report("$it overlaps $holder") }
     }
   }

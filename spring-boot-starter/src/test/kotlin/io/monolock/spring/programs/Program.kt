@@ -26,17 +26,15 @@ data class Scope(
   val key: Key,
   val body: List<Step>,
 ) : Step {
-  /** @property canBorrow whether it asks for nothing beyond one key and a mode */
   enum class Kind(
     val isAnnotated: Boolean = false,
     val reads: Boolean = false,
-    val canBorrow: Boolean = true,
   ) {
     WITH_LOCK,
     TRY_WITH_LOCK,
     READ_LOCK(reads = true),
-    FENCED_LOCK(canBorrow = false),
-    TWO_KEYS(canBorrow = false),
+    FENCED_LOCK,
+    TWO_KEYS,
     FLOW,
     LOCKED(isAnnotated = true),
     LOCKED_READ(isAnnotated = true, reads = true),
@@ -88,10 +86,10 @@ data class Finally(
   val cleanup: List<Step>,
 ) : Step
 
-/** Runs cleanup that locks a held key again, if the body ends in a cancelled proxied function. */
-data class Compensate(
-  val body: List<Step>,
-  val cleanup: Step,
+/** Locks a held key again in a coroutine that has the scope's context, but its own job. */
+data class FollowUp(
+  val after: Long,
+  val request: Step,
 ) : Step
 
 /** Runs the body, and catches a [Throw] in it. */

@@ -32,7 +32,7 @@ class RandomProgramsTest {
   private val other = newInstance()
 
   private val failures = ConcurrentLinkedQueue<String>()
-  private val servedCleanups = AtomicInteger()
+  private val followUps = AtomicInteger()
 
   private fun newInstance() = Instance(RedisLockStore.create(client, RedisURI.create(redis.uri())))
 
@@ -59,7 +59,7 @@ class RandomProgramsTest {
     }
 
     assertThat(failures).isEmpty()
-    assertThat(servedCleanups).hasValueGreaterThanOrEqualTo(programs / 20)
+    assertThat(followUps).hasValueGreaterThanOrEqualTo(programs / 20)
   }
 
   private suspend fun run(seed: Int) {
@@ -67,7 +67,7 @@ class RandomProgramsTest {
     val own = program.closeAfter?.let { newInstance() }
     val interpreter = Interpreter(program, "$seed:", own ?: shared, other.locker)
     own.use { interpreter.run() }
-    servedCleanups.addAndGet(interpreter.oracle.servedCleanups())
+    followUps.addAndGet(interpreter.followUps.get())
     interpreter.oracle.faults().forEach { failures += "\nSeed $seed: $it\n$program" }
   }
 
