@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.store;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
@@ -8,6 +10,8 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +30,8 @@ public final class LockKeys {
   private static final int MOST_SHOWN = 16;
 
   private static final int LONGEST_SHOWN = 256;
+
+  private static final Pattern UNPAIRED_SURROGATE = Pattern.compile("\\p{Cs}");
 
   private final List<String> sorted;
 
@@ -84,7 +90,16 @@ public final class LockKeys {
     if (key.isEmpty()) {
       throw new IllegalArgumentException("a key must not be empty, was \"\"");
     }
-    int bytes = utf8Length(key);
+    Matcher surrogate = UNPAIRED_SURROGATE.matcher(key);
+    if (surrogate.find()) {
+      throw new IllegalArgumentException(
+          String.format(
+              Locale.ROOT,
+              "a key must be valid Unicode, but has an unpaired surrogate at index %d: \"%s\"",
+              surrogate.start(),
+              shown(key)));
+    }
+    int bytes = key.getBytes(UTF_8).length;
     if (bytes > MAX_KEY_BYTES) {
       throw new IllegalArgumentException(
           String.format(
@@ -95,31 +110,6 @@ public final class LockKeys {
               shown(key)));
     }
     return key;
-  }
-
-  private static int utf8Length(String key) {
-    int bytes = 0;
-    for (int i = 0; i < key.length(); i++) {
-      char c = key.charAt(i);
-      if (c < 0x80) {
-        bytes += 1;
-      } else if (c < 0x800) {
-        bytes += 2;
-      } else if (!Character.isSurrogate(c)) {
-        bytes += 3;
-      } else if (Character.isSurrogatePair(c, i + 1 < key.length() ? key.charAt(i + 1) : ' ')) {
-        bytes += 4;
-        i++;
-      } else {
-        throw new IllegalArgumentException(
-            String.format(
-                Locale.ROOT,
-                "a key must be valid Unicode, but has an unpaired surrogate at index %d: \"%s\"",
-                i,
-                shown(key)));
-      }
-    }
-    return bytes;
   }
 
   private static String shown(String key) {
@@ -236,7 +226,7 @@ public final class LockKeys {
   public int sizeInBytes() {
     int bytes = 0;
     for (String key : sorted) {
-      bytes += utf8Length(key);
+      bytes += key.getBytes(UTF_8).length;
     }
     return bytes;
   }

@@ -2,7 +2,7 @@
 -- Makes Redis notify this connection when one of some waiters leaves the queue, moves or renews its
 -- entry.
 -- KEYS     the waiters' tickets
--- Returns  0 if a waiter has already left or runs a version without tickets;
+-- Returns  0 if a waiter has already left or its ticket is lost;
 --          2 if a waiter has moved back, perhaps since the caller's attempt; otherwise 1
 -- include ticket
 local MISSING, TRACKED, MOVED = 0, 1, 2

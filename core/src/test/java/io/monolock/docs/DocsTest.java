@@ -181,7 +181,6 @@ class DocsTest {
             Stream.of(type.getMethods())
                 .filter(method -> method.getReturnType() == type)
                 .filter(method -> !Modifier.isStatic(method.getModifiers()))
-                .filter(method -> !method.isAnnotationPresent(Deprecated.class))
                 .map(Method::getName))
         .isNotEmpty()
         .allMatch(name -> page.contains("\n| `" + name + "` |"));

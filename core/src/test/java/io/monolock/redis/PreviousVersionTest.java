@@ -1,31 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis;
 
-import static io.monolock.redis.LockType.FAIR;
 import static io.monolock.redis.LockType.PERMIT;
 import static io.monolock.redis.LockType.PLAIN;
-import static io.monolock.redis.LockType.READER;
 import static io.monolock.redis.LockType.token;
-import static io.monolock.store.TurnsContract.CAROL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
-import reactor.core.Disposable;
 
 /** Pins the data layout, and runs this version beside the scripts of data format 2. */
 @ExtendWith(RedisExtension.class)
@@ -133,59 +126,6 @@ class PreviousVersionTest extends RedisStoreTestBase {
       assertThat(wanted.release(store, A, BOB)).isEqualTo(compatible);
       assertThat(layout()).isEmpty();
     }
-  }
-
-  /** Every third waiter runs the previous version. */
-  private boolean attempt(LockType type, int number) {
-    return number % 3 == 0
-        ? old().enqueue(type, number)
-        : type.enqueue(store, A, number) instanceof Granted;
-  }
-
-  @ParameterizedTest
-  @EnumSource(names = {"FAIR", "PERMIT"})
-  void waitersOfBothVersionsAreServedInFifoOrderFromALongQueue(LockType type) {
-    int waiters = 30;
-    acquire(store, A, ALICE);
-    await()
-        .until(
-            () ->
-                IntStream.range(0, waiters).noneMatch(i -> attempt(type, i))
-                    && server.commandAsLong("EXISTS", "lock:a:queue:overflow") == 1);
-
-    for (int i = 0; i < waiters; i++) {
-      // Renews the entry that is about to matter, however long the test has taken.
-      assertThat(attempt(type, i)).isFalse();
-      PLAIN.release(store, A, ALICE);
-      // Leaves one permit free.
-      boolean padded = type == PERMIT && READER.acquire(store, A, CAROL) instanceof Granted;
-      assertThat(attempt(type, i + 1)).as("overtaking %d", i).isFalse();
-      assertThat(old().acquire(type, BOB)).isFalse();
-      assertThat(type.acquire(store, A, BOB)).isInstanceOf(Busy.class);
-      assertThat(attempt(type, i)).as("waiter %d", i).isTrue();
-      type.release(store, A, token(i));
-      assertThat(READER.release(store, A, CAROL)).isEqualTo(padded);
-      acquire(store, A, ALICE);
-    }
-  }
-
-  @Test
-  void waiterIsWokenWhenAPredecessorWithoutATicketIsServed() {
-    AtomicInteger wakeUps = new AtomicInteger();
-    Disposable subscription = store.wakeUps(A).subscribe(keys -> wakeUps.incrementAndGet());
-    await().until(() -> wakeUps.get() > 0);
-    acquire(store, A, ALICE);
-    old().enqueue(FAIR, 0);
-    // Queued through another store, because a waiter's own write would wake it too.
-    FAIR.enqueue(storeOn(server), A, 1);
-    wakeUps.set(0);
-    FAIR.enqueue(store, A, 1);
-
-    PLAIN.release(store, A, ALICE);
-    assertThat(old().enqueue(FAIR, 0)).isTrue();
-
-    await().until(() -> wakeUps.get() > 0);
-    subscription.dispose();
   }
 
   @ParameterizedTest

@@ -95,17 +95,6 @@ class WeightsOnRedisTest extends RedisStoreTestBase {
   }
 
   @Test
-  void releasedVersionsCanReadAQueueWithWeights() {
-    result(weighted(60, 100).acquire(A, ALICE, "", LONG, false));
-    assertThat(isQueued(BOB, 50)).isTrue();
-
-    assertThat(format3Acquires(token(1), 100)).isFalse();
-    assertThat(new PreviousVersion(server).acquire(LockType.PERMIT, token(1))).isFalse();
-    assertThat(isQueued(BOB, 50)).isTrue();
-    assertThat(server.commandAsString("HGET", "lock:a:queue", "weight:" + BOB)).isEqualTo("50 0 p");
-  }
-
-  @Test
   void overflowHasOneFieldForSimilarWeightsAndAnEmptyQueueHasNone() {
     result(weighted(100, 100).acquire(A, ALICE, "", LONG, false));
     List<Integer> waiters = IntStream.range(100, 116).boxed().toList();

@@ -118,7 +118,8 @@ import org.springframework.aot.hint.annotation.Reflective;
  *
  * <p>The caller of a cancelled {@code suspend} function resumes at once. The lock is held until the
  * function and its children have ended, up to {@link #maxHold}. That includes a blocking call and
- * cleanup in {@code finally}, but not a coroutine in another scope. Calls to other beans follow the rules of {@code SuspendingLocker.withLock}.
+ * cleanup in {@code finally}, but not a coroutine in another scope. Calls to other beans follow the
+ * rules of {@code SuspendingLocker.withLock}.
  *
  * <p>An override of a generic function inherits its {@code @Locked}, and takes the same lock
  * through either declaration. A value class adds its underlying value to a key. An override that

@@ -196,7 +196,7 @@ class UnknownPropertyTest {
   void variablesStartWithoutWarning(String name, CapturedOutput output) {
     assertStarts(with(MEMORY, variable(name)));
 
-    assertThat(output).doesNotContain("PropertyWarnings");
+    assertThat(output).doesNotContain("PropertyCheck");
   }
 
   @Test
@@ -297,7 +297,7 @@ class UnknownPropertyTest {
   void otherPropertiesMayMentionMonolock(String name, CapturedOutput output) {
     assertStarts(with(name, "true"));
 
-    assertThat(output).doesNotContain("PropertyWarnings");
+    assertThat(output).doesNotContain("PropertyCheck");
   }
 
   @Test

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ConnectWarning {
 
-  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.redis.RedisLockStore");
+  private static final Logger LOG = LoggerFactory.getLogger(ConnectWarning.class);
 
   /**
    * Lettuce's default connect timeout. Connecting to a silent server may never fail, because each

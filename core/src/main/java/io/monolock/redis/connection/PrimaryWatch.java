@@ -49,7 +49,7 @@ final class PrimaryWatch {
    */
   record Query(CompletableFuture<?> firstReply, CompletableFuture<?> done) {}
 
-  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.redis.RedisLockStore");
+  private static final Logger LOG = LoggerFactory.getLogger(PrimaryWatch.class);
 
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 

@@ -20,7 +20,7 @@ import reactor.core.publisher.Mono;
 /** Warns once if the single server of a store is one of several primaries of a cluster. */
 final class ClusterWarning {
 
-  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.redis.RedisLockStore");
+  private static final Logger LOG = LoggerFactory.getLogger(ClusterWarning.class);
 
   /** Bounds the search, which runs on an event loop. It may miss a shard with very few slots. */
   private static final int MAX_KEYS = 1_000;

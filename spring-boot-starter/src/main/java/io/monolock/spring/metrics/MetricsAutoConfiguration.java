@@ -10,7 +10,7 @@ import io.monolock.micrometer.MicrometerLockObserver;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.jobs.ScheduledJob;
 import io.monolock.spring.jobs.ScheduledJobs;
-import io.monolock.spring.properties.BooleanProperties;
+import io.monolock.spring.properties.ConditionalOnEnabled;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -18,10 +18,6 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
 import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.Condition;
-import org.springframework.context.annotation.ConditionContext;
-import org.springframework.context.annotation.Conditional;
-import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
  * Records lock meters in the application's {@link MeterRegistry}, and observations if it has an
@@ -39,7 +35,7 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
     })
 @ConditionalOnClass(MeterRegistry.class)
 @ConditionalOnSingleCandidate(MeterRegistry.class)
-@Conditional(MetricsAutoConfiguration.Enabled.class)
+@ConditionalOnEnabled("monolock.metrics.enabled")
 public final class MetricsAutoConfiguration {
 
   /** Created by Spring. */
@@ -74,12 +70,5 @@ public final class MetricsAutoConfiguration {
         .description("When the job last succeeded on any instance, since the epoch")
         .tag("name", job.name())
         .register(meters);
-  }
-
-  static final class Enabled implements Condition {
-    @Override
-    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-      return BooleanProperties.get(context.getEnvironment(), "monolock.metrics.enabled", true);
-    }
   }
 }

@@ -4,6 +4,7 @@ package io.monolock.spring.properties;
 import io.monolock.spring.checks.refusal.Refusal;
 import io.monolock.spring.checks.refusal.StartupRefusedException;
 import java.util.Comparator;
+import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
@@ -21,7 +22,7 @@ import org.springframework.core.env.Environment;
  */
 public final class PropertyCheck {
 
-  private static final Logger LOG = LoggerFactory.getLogger("io.monolock.spring.PropertyWarnings");
+  private static final Logger LOG = LoggerFactory.getLogger(PropertyCheck.class);
   private static final ConfigurationPropertyName ROOT = ConfigurationPropertyName.of("monolock");
 
   /** Names in which the word is part of a logger or a meter. */
@@ -36,6 +37,13 @@ public final class PropertyCheck {
   private static final String STOP_FIRST =
       " If that moves the locks, stop all instances first, because old and new ones would not"
           + " exclude each other.";
+
+  /** What replaces each removed property, by the letters of its name. */
+  private static final Map<String, String> REMOVED =
+      Map.of(
+          "monolockhandovers", "Remove it. If it was 0, set monolock.turn=0s instead.",
+          "monolockhandovertime", "Set monolock.turn instead.",
+          "monolockstepback", "Remove it. The pause follows from monolock.turn.");
 
   private final PropertyNames names;
   private final Environment environment;
@@ -61,6 +69,10 @@ public final class PropertyCheck {
       return Optional.empty();
     }
     String name = property.name().toString();
+    String replacement = REMOVED.get(PropertyNames.letters(name));
+    if (replacement != null) {
+      return Optional.of(new Refusal(property + " has been removed.", replacement));
+    }
     Optional<String> suggestion = names.suggestion(name);
     if (property.isVariable()) {
       // Kubernetes adds MONOLOCK_REDIS_PORT for a service that is named monolock-redis.

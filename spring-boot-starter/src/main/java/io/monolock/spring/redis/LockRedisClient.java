@@ -9,6 +9,7 @@ import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.redis.connection.MaintenanceNotices;
 import io.monolock.spring.properties.BooleanProperties;
 import io.monolock.spring.properties.KeyPrefixCheck;
 import io.monolock.store.LockKeys;
@@ -87,28 +88,11 @@ final class LockRedisClient {
   }
 
   private void setOptions(ClientOptions configured) {
-    ClientOptions options = withoutMaintenanceNotices(configured);
+    ClientOptions options = MaintenanceNotices.ignoredIn(configured);
     if (client instanceof RedisClusterClient cluster) {
       cluster.setOptions((ClusterClientOptions) options);
     } else {
       ((RedisClient) client).setOptions(options);
-    }
-  }
-
-  /**
-   * Lettuce 7 closes a connection whose endpoint is announced to be moving, which only interrupts a
-   * store that reconnects by name. Lettuce 6 has no such option.
-   */
-  private static ClientOptions withoutMaintenanceNotices(ClientOptions options) {
-    try {
-      Class<?> config = Class.forName("io.lettuce.core.MaintNotificationsConfig");
-      ClientOptions.Builder builder = options.mutate();
-      ClientOptions.Builder.class
-          .getMethod("maintNotificationsConfig", config)
-          .invoke(builder, config.getMethod("disabled").invoke(null));
-      return builder.build();
-    } catch (ReflectiveOperationException unsupported) {
-      return options;
     }
   }
 

@@ -3,7 +3,7 @@ package io.monolock.spring.web;
 
 import static java.util.Objects.requireNonNull;
 
-import io.monolock.spring.properties.BooleanProperties;
+import io.monolock.spring.properties.ConditionalOnEnabled;
 import java.lang.reflect.Method;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopInfrastructureBean;
@@ -16,11 +16,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.Condition;
-import org.springframework.context.annotation.ConditionContext;
-import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.ImportRuntimeHints;
-import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.http.server.reactive.ChannelSendOperator;
 import org.springframework.http.server.reactive.HttpHandler;
 
@@ -35,7 +31,7 @@ import org.springframework.http.server.reactive.HttpHandler;
 class FailedWritesAutoConfiguration {
 
   @Bean
-  @Conditional(Enabled.class)
+  @ConditionalOnEnabled("monolock.web.cancel-on-write-error")
   @ImportRuntimeHints(CancellingResponse.Hints.class)
   static HandlerPostProcessor monolockFailedWrites() {
     return new HandlerPostProcessor();
@@ -72,14 +68,6 @@ class FailedWritesAutoConfiguration {
               ? definition.getResolvedFactoryMethod()
               : null;
       return factory != null && factory.getReturnType() == HttpHandler.class;
-    }
-  }
-
-  static final class Enabled implements Condition {
-    @Override
-    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-      return BooleanProperties.get(
-          context.getEnvironment(), "monolock.web.cancel-on-write-error", true);
     }
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.web;
 
-import io.monolock.spring.properties.BooleanProperties;
+import io.monolock.spring.properties.ConditionalOnEnabled;
 import io.monolock.spring.properties.WebProperties;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -9,11 +9,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnWebApplication;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.Condition;
-import org.springframework.context.annotation.ConditionContext;
-import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.http.ProblemDetail;
 import org.springframework.http.codec.ServerCodecConfigurer;
 import org.springframework.web.reactive.DispatcherHandler;
@@ -27,7 +23,7 @@ import org.springframework.web.servlet.mvc.method.annotation.RequestMappingHandl
 @AutoConfiguration
 @ConditionalOnWebApplication
 @ConditionalOnClass(ProblemDetail.class)
-@Conditional(WebAutoConfiguration.Enabled.class)
+@ConditionalOnEnabled("monolock.web.enabled")
 @EnableConfigurationProperties(WebProperties.class)
 public final class WebAutoConfiguration {
 
@@ -58,13 +54,6 @@ public final class WebAutoConfiguration {
               .orderedStream()
               .flatMap(adapter -> adapter.getMessageConverters().stream())
               .toList());
-    }
-  }
-
-  static final class Enabled implements Condition {
-    @Override
-    public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-      return BooleanProperties.get(context.getEnvironment(), "monolock.web.enabled", true);
     }
   }
 }
