@@ -49,7 +49,7 @@ import reactor.core.publisher.Mono;
  * stall them all. Such a proxy cannot pass on tracking, so a store parks only once it has been
  * notified of a change.
  */
-final class ParkedAttempts {
+public final class ParkedAttempts {
 
   private static final Logger LOG = LoggerFactory.getLogger(ParkedAttempts.class);
   private static final LuaScript PUSH = LuaScript.load("signal");
@@ -83,7 +83,7 @@ final class ParkedAttempts {
   private volatile long suspendedUntil;
   private Duration nextSuspension = AFTER_TRANSIENT_FAILURE; // guarded by this
 
-  ParkedAttempts(ScriptSender scripts, LongSupplier nanoTime, BooleanSupplier enabled) {
+  public ParkedAttempts(ScriptSender scripts, LongSupplier nanoTime, BooleanSupplier enabled) {
     this.scripts = scripts;
     this.nanoTime = nanoTime;
     this.enabled = enabled;
@@ -91,14 +91,14 @@ final class ParkedAttempts {
   }
 
   /** A grant that is one vote of a quorum needs more than one script. */
-  boolean isAvailable() {
+  public boolean isAvailable() {
     return enabled.getAsBoolean()
         && !scripts.isMember()
         && nanoTime.getAsLong() - suspendedUntil >= 0;
   }
 
   /** Parks an attempt; the result is empty if no connection is free. */
-  Mono<Reply> park(
+  public Mono<Reply> park(
       LockKeys keys,
       String token,
       int permits,
@@ -130,7 +130,7 @@ final class ParkedAttempts {
   }
 
   /** Ends the wait of the token's parked attempt, if it has one. */
-  void unpark(LockKeys keys, String token) {
+  public void unpark(LockKeys keys, String token) {
     if (parkedTokens.remove(token)) {
       send(PUSH, scripts.keyNames().auxiliaryOf(keys, ownList(token)));
     }
@@ -141,7 +141,7 @@ final class ParkedAttempts {
    *
    * @param released the number of holders that leave
    */
-  <T> Mono<T> signalAfter(Mono<T> call, LockKeys keys, int permits, int released) {
+  public <T> Mono<T> signalAfter(Mono<T> call, LockKeys keys, int permits, int released) {
     return hasParked && permits != Mode.UNLIMITED && hasRecentlyParked(keys)
         ? call.mergeWith(Mono.fromRunnable(() -> signal(keys, permits, released))).single()
         : call;

@@ -47,7 +47,7 @@ public final class QueueGate {
   /** As in Redis, a waiter that makes no attempt for this long is forgotten. */
   private static final Duration ENTRY_TTL = Duration.ofSeconds(3);
 
-  static final Grant REFUSAL = new Grant.Busy(Optional.of(ENTRY_TTL), MAX_AHEAD, false);
+  public static final Grant REFUSAL = new Grant.Busy(Optional.of(ENTRY_TTL), MAX_AHEAD, false);
 
   /** Whether an attempt is sent to Redis or refused locally. */
   public enum Admission {
@@ -110,7 +110,7 @@ public final class QueueGate {
     return new QueueGate(nanoTime, MAX_AHEAD);
   }
 
-  static QueueGate forPermits(LongSupplier nanoTime) {
+  public static QueueGate forPermits(LongSupplier nanoTime) {
     return new QueueGate(nanoTime, MAX_PERMIT_WAITERS);
   }
 
@@ -150,7 +150,7 @@ public final class QueueGate {
   }
 
   /** Admits the next attempts of a token that holds some of the keys, as others may wait for it. */
-  synchronized void exempt(LockKeys keys, String token) {
+  public synchronized void exempt(LockKeys keys, String token) {
     long now = nanoTime.getAsLong();
     forgetBefore(now - ENTRY_TTL.toNanos());
     Entry entry =
@@ -160,7 +160,7 @@ public final class QueueGate {
   }
 
   /** Records the key for which Redis has refused a permit waiter. */
-  void refused(LockKeys keys, String token, String key) {
+  public void refused(LockKeys keys, String token, String key) {
     List<Runnable> next;
     synchronized (this) {
       Entry entry = entries.get(new Id(keys, token));

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * The lock operations of each mode, and the wake-ups of their waiters. Internal API.
+ * The store's half of waiting. Internal API.
  *
- * <p>{@link ScriptStore} is the entry point, and {@link FairLocks} and {@link SharedLocks} are its
- * views, which share {@link QueuedLocks}. {@link WakeUps} routes invalidations to waiters, and
- * {@link QueueWatch} chooses the key that a queued waiter watches.
- *
- * <p>This package reaches Redis only through a {@code ScriptTransport} and takes its time from an
- * injected scheduler.
+ * <p>{@link WakeUps} routes invalidations to waiters, and {@link QueueWatch} chooses the key that a
+ * queued waiter watches. {@link QueueGate} limits a store's queue entries, and {@link
+ * ParkedAttempts} sends attempts ahead of a release.
  */
 @NullMarked
 package io.monolock.redis.waiting;

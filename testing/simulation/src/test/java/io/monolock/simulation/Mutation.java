@@ -27,7 +27,7 @@ enum Mutation {
       "if (!needsPermit && (wasTracked"),
   WAITER_STOPS_LISTENING(
       "redis/waiting/WakeUps.java", "        listenToLockKeys();\n      }", "      }"),
-  WAITING_TIME_IS_NOT_REPORTED("redis/waiting/QueuedLocks.java", "waited(turn))", "waited(null))"),
+  WAITING_TIME_IS_NOT_REPORTED("redis/locks/QueuedLocks.java", "waited(turn))", "waited(null))"),
   HANDOFF_DOES_NOT_ADVANCE_THE_QUEUE(
       "engine/queue/WaitQueue.java", "advance();\n    unneeded.close();", "unneeded.close();"),
   INHERITED_ENTRY_STAYS("engine/queue/Place.java", "&& !hasCurrentEntry();", "&& !hasEntry();"),

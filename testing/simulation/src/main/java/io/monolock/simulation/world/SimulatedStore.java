@@ -2,7 +2,7 @@
 package io.monolock.simulation.world;
 
 import io.monolock.redis.command.KeyNames;
-import io.monolock.redis.waiting.ScriptStore;
+import io.monolock.redis.locks.ScriptStore;
 import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Extension;

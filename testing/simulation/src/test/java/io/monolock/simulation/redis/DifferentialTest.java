@@ -4,7 +4,7 @@ package io.monolock.simulation.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.redis.command.KeyNames;
-import io.monolock.redis.waiting.ScriptStore;
+import io.monolock.redis.locks.ScriptStore;
 import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;

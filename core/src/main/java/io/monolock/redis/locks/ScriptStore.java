@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.redis.waiting;
+package io.monolock.redis.locks;
 
 import static io.monolock.redis.command.ScriptReplies.millis;
 import static io.monolock.redis.command.ScriptSender.MARKER;
@@ -15,6 +15,9 @@ import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.redis.support.ScriptRequest.ReplyType;
+import io.monolock.redis.waiting.ParkedAttempts;
+import io.monolock.redis.waiting.QueueGate;
+import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;

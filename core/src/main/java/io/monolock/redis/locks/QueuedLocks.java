@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.redis.waiting;
+package io.monolock.redis.locks;
 
 import static io.monolock.redis.command.KeyNames.ABOUT;
 import static io.monolock.redis.command.KeyNames.FENCE;
@@ -15,7 +15,11 @@ import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest;
+import io.monolock.redis.waiting.ParkedAttempts;
 import io.monolock.redis.waiting.QueueGate.Admission;
+import io.monolock.redis.waiting.QueueGate;
+import io.monolock.redis.waiting.QueueWatch;
+import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.redis.waiting;
+package io.monolock.redis.locks;
 
 import static io.monolock.redis.command.KeyNames.ABOUT;
 import static io.monolock.redis.command.KeyNames.HOLDERS;
@@ -13,7 +13,8 @@ import io.monolock.redis.command.ScriptReplies;
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.support.LuaScript;
-import io.monolock.redis.waiting.QueuedLocks.Request;
+import io.monolock.redis.locks.QueuedLocks.Request;
+import io.monolock.redis.waiting.ParkedAttempts;
 import io.monolock.store.Extension;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
