@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -70,7 +70,7 @@ public final class LockLostException extends LockException {
     this(
         keys,
         "Lost the lock on "
-            + LockKeys.shown(keys)
+            + Text.shown(keys)
             + " ("
             + reason
             + "): "

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -69,7 +69,7 @@ public final class LockNotAcquiredException extends LockException {
       Set<String> keys, int attempts, Duration waited) {
     String message =
         "The subscription was cancelled while waiting for the lock on "
-            + LockKeys.shown(keys)
+            + Text.shown(keys)
             + ", after "
             + waited.toMillis()
             + " ms";
@@ -92,11 +92,11 @@ public final class LockNotAcquiredException extends LockException {
       Set<String> keys, int attempts, Duration waited, @Nullable Duration retryAfter) {
     if (attempts == 0 && (waited.toMillis() == 0 || retryAfter == null)) {
       return "Could not acquire the lock on "
-          + LockKeys.shown(keys)
+          + Text.shown(keys)
           + ": other callers in this process are ahead in the queue. Retry later or wait longer (waitAtMost).";
     }
     return "Could not acquire the lock on "
-        + LockKeys.shown(keys)
+        + Text.shown(keys)
         + " after "
         + attempts
         + (attempts == 1 ? " attempt" : " attempts")

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import java.time.Duration;
@@ -145,7 +145,7 @@ public final class LockOptions {
     if (metadata.codePoints().anyMatch(c -> Character.getType(c) == Character.SURROGATE)) {
       throw new IllegalArgumentException(
           "metadata must be valid Unicode, but has an unpaired surrogate: "
-              + LockKeys.shown(List.of(metadata)));
+              + Text.shown(List.of(metadata)));
     }
     long bytes = metadata.codePoints().mapToLong(LockOptions::utf8Length).sum();
     if (bytes > MAX_METADATA_BYTES) {
@@ -660,7 +660,7 @@ public final class LockOptions {
             autoRefresh,
             maxHold(),
             fenced,
-            LockKeys.escaped(metadata),
+            Text.escaped(metadata),
             token == null ? "new" : token.substring(0, 4) + "...",
             holdAtLeast,
             finishOnCancel(),

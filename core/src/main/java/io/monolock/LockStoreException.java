@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.Set;
@@ -65,7 +65,7 @@ public final class LockStoreException extends LockException implements StoreProb
         keys,
         Reason.UNAVAILABLE,
         "Cannot wait for the lock on "
-            + LockKeys.shown(keys)
+            + Text.shown(keys)
             + ": the locker has reached its limit "
             + setting
             + "="
@@ -88,7 +88,7 @@ public final class LockStoreException extends LockException implements StoreProb
         keys,
         wasSent ? Reason.UNKNOWN_OUTCOME : Reason.UNAVAILABLE,
         "Could not acquire the lock on "
-            + LockKeys.shown(keys)
+            + Text.shown(keys)
             + " within "
             + waited.toMillis()
             + " ms: calls arrive faster than the store serves them. Retry later or reduce"

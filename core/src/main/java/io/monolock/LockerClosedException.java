@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.util.Set;
 
 /** Signals that an operation was rejected or cancelled because the locker is closing or closed. */
@@ -15,7 +15,7 @@ public final class LockerClosedException extends LockException {
   public LockerClosedException(Set<String> keys) {
     super(
         keys,
-        "Cannot complete the operation on " + LockKeys.shown(keys) + ": the locker is closed",
+        "Cannot complete the operation on " + Text.shown(keys) + ": the locker is closed",
         null,
         true);
   }

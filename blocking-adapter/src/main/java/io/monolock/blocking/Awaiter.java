@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.blocking;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.util.Collection;
 import java.util.Objects;
 import java.util.Optional;
@@ -51,7 +51,7 @@ final class Awaiter<T> extends BaseSubscriber<T> {
           "The blocking lock on {} blocks the event loop {}, and with it all its other requests."
               + " Use ReactiveLocker, or make the call on a worker thread, as with executeBlocking"
               + " or @Blocking.",
-          LockKeys.shown(keys),
+          Text.shown(keys),
           thread);
     }
   }

@@ -9,7 +9,7 @@ import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.internal.adapter.GrantedLock;
 import io.monolock.reactor.CurrentLock;
-import io.monolock.reactor.ManualScope;
+import io.monolock.reactor.internal.ManualScope;
 import io.monolock.reactor.ReentrantLocker;
 import java.time.Duration;
 import java.util.Optional;
@@ -56,7 +56,8 @@ public final class BlockingLock implements AutoCloseable {
     this.lock = lock;
     this.interrupter =
         (interruptOnLoss ? INTERRUPTER.get() : new Interrupter()).newTrigger(interruptOnLoss);
-    this.scope = ManualScope.open(locker, lock, caller, interrupter::onLoss);
+    this.scope =
+        ManualScope.open(lock, CurrentLock.with(locker, lock), caller, interrupter::onLoss);
   }
 
   /**

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.blocking;
 
+import io.monolock.internal.Text;
 import io.monolock.store.LockKeys;
 import java.util.Collection;
 
@@ -12,7 +13,7 @@ public final class LockInterruptedException extends RuntimeException {
 
   LockInterruptedException(Collection<String> keys) {
     super(
-        "Interrupted while waiting for the lock on " + LockKeys.shown(LockKeys.of(keys).asSet()),
+        "Interrupted while waiting for the lock on " + Text.shown(LockKeys.of(keys).asSet()),
         new InterruptedException());
   }
 }

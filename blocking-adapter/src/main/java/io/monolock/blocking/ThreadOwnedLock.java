@@ -6,6 +6,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
+import io.monolock.internal.Text;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.Collections;
@@ -169,7 +170,7 @@ final class ThreadOwnedLock implements Lock {
   }
 
   private String shownKey() {
-    return LockKeys.shown(List.of(key.name()));
+    return Text.shown(List.of(key.name()));
   }
 
   /** Returns how long a healthy store may take, based on the configured command timeout. */

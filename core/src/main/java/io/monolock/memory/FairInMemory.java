@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.memory;
 
+import io.monolock.internal.Text;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.Transfer;
@@ -20,7 +21,7 @@ final class FairInMemory extends OrderedInMemory {
   boolean has(String key, String token, long now) {
     Shares shares = memory.shares(key, now);
     if (shares != null && shares.has(token)) {
-      throw InMemoryLockStore.modeConflict("it holds " + LockKeys.escaped(key) + " in shared mode");
+      throw InMemoryLockStore.modeConflict("it holds " + Text.escaped(key) + " in shared mode");
     }
     return memory.isHeldExclusively(key, token, now);
   }

@@ -3,6 +3,7 @@ package io.monolock.memory;
 
 import static java.util.Comparator.naturalOrder;
 
+import io.monolock.internal.Text;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -32,7 +33,7 @@ final class SharedInMemory extends OrderedInMemory {
   @Override
   boolean has(String key, String token, long now) {
     if (memory.isHeldExclusively(key, token, now)) {
-      throw InMemoryLockStore.modeConflict("it holds " + LockKeys.escaped(key) + " exclusively");
+      throw InMemoryLockStore.modeConflict("it holds " + Text.escaped(key) + " exclusively");
     }
     Shares shares = memory.shares(key, now);
     boolean isHolder = shares != null && shares.has(token);
@@ -44,7 +45,7 @@ final class SharedInMemory extends OrderedInMemory {
               Locale.ROOT,
               "A token cannot raise its weight; release its permits before asking for more (it holds %d of the permits of %s)",
               shares.weight(token),
-              LockKeys.escaped(key)),
+              Text.escaped(key)),
           null);
     }
     return isHolder;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.store;
 
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.util.Optional;
 
@@ -38,6 +39,6 @@ public record Holder(
   @Override
   public String toString() {
     return "Holder[key=%s, metadata=%s, remaining=%s, isLock=%s]"
-        .formatted(LockKeys.escaped(key), metadata.map(LockKeys::escaped), remaining, isLock);
+        .formatted(Text.escaped(key), metadata.map(Text::escaped), remaining, isLock);
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.store;
 
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -50,6 +51,6 @@ public record LockInfo(
   @Override
   public String toString() {
     return "LockInfo[key=%s, mode=%s, remaining=%s, holders=%s, queued=%s]"
-        .formatted(LockKeys.escaped(key), mode, remaining, holders, queued);
+        .formatted(Text.escaped(key), mode, remaining, holders, queued);
   }
 }

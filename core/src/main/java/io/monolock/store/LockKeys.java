@@ -3,6 +3,7 @@ package io.monolock.store;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.monolock.internal.Text;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
@@ -25,11 +26,6 @@ public final class LockKeys {
 
   /** The maximum length of one key in UTF-8 bytes: {@value}. */
   public static final int MAX_KEY_BYTES = 64 * 1_024;
-
-  /** Bounds the length of messages that list keys. */
-  private static final int MOST_SHOWN = 16;
-
-  private static final int LONGEST_SHOWN = 256;
 
   private static final Pattern UNPAIRED_SURROGATE = Pattern.compile("\\p{Cs}");
 
@@ -113,82 +109,7 @@ public final class LockKeys {
   }
 
   private static String shown(String key) {
-    return escaped(shortened(key, 64));
-  }
-
-  /**
-   * Shortens text without splitting a surrogate pair.
-   *
-   * @param text any text
-   * @param longest the number of chars to keep at most, 1 or more
-   * @return the text, or its start followed by three dots
-   */
-  public static String shortened(String text, int longest) {
-    if (text.length() <= longest) {
-      return text;
-    }
-    boolean splitsPair = Character.isHighSurrogate(text.charAt(longest - 1));
-    return text.substring(0, splitsPair ? longest - 1 : longest) + "...";
-  }
-
-  /**
-   * Formats keys for an exception or log message, showing at most 16 keys and 256 characters of
-   * each.
-   *
-   * @param keys the keys, which need not be valid
-   * @return a single line with control characters escaped
-   */
-  public static String shown(Collection<String> keys) {
-    StringBuilder text = new StringBuilder("[");
-    int left = MOST_SHOWN;
-    for (String key : keys) {
-      if (text.length() > 1) {
-        text.append(", ");
-      }
-      if (left-- == 0) {
-        text.append("and ").append(keys.size() - MOST_SHOWN).append(" more");
-        break;
-      }
-      text.append(shortened(key, LONGEST_SHOWN));
-    }
-    return escaped(text.append(']').toString());
-  }
-
-  /**
-   * Escapes line breaks and other control and formatting characters in Java syntax, so that text is
-   * safe to log.
-   *
-   * @param text any text
-   * @return the text on a single line
-   */
-  public static String escaped(String text) {
-    if (text.chars().noneMatch(LockKeys::isControl)) {
-      return text;
-    }
-    StringBuilder escaped = new StringBuilder();
-    text.chars()
-        .forEach(
-            c -> {
-              if (c == '\n') {
-                escaped.append("\\n");
-              } else if (isControl(c)) {
-                escaped.append(String.format(Locale.ROOT, "\\u%04x", c));
-              } else {
-                escaped.append((char) c);
-              }
-            });
-    return escaped.toString();
-  }
-
-  private static boolean isControl(int c) {
-    return switch (Character.getType(c)) {
-      case Character.CONTROL,
-          Character.FORMAT,
-          Character.LINE_SEPARATOR,
-          Character.PARAGRAPH_SEPARATOR ->
-          true;
-      default -> false;
-    };
+    return Text.escaped(Text.shortened(key, 64));
   }
 
   /**
@@ -259,6 +180,6 @@ public final class LockKeys {
 
   @Override
   public String toString() {
-    return shown(sorted);
+    return Text.shown(sorted);
   }
 }

@@ -4,6 +4,7 @@ package io.monolock.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.monolock.internal.Text;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -79,8 +80,8 @@ class LockKeysTest {
   void displayTextIsTruncatedForManyOrLongKeys() {
     List<String> keys = IntStream.range(0, 1_024).mapToObj(i -> "k" + i).toList();
 
-    assertThat(LockKeys.shown(keys.subList(0, 16))).startsWith("[k0, k1, ").endsWith(", k15]");
-    assertThat(LockKeys.shown(keys)).endsWith(", k15, and 1008 more]");
+    assertThat(Text.shown(keys.subList(0, 16))).startsWith("[k0, k1, ").endsWith(", k15]");
+    assertThat(Text.shown(keys)).endsWith(", k15, and 1008 more]");
     assertThat(LockKeys.of("x".repeat(64 * 1_024)).toString()).hasSize(256 + "[...]".length());
   }
 
@@ -88,7 +89,7 @@ class LockKeysTest {
   void shorteningKeepsSurrogatePairsWhole() {
     String clef = "\ud834\udd1e";
 
-    assertThat(LockKeys.shown(List.of("x".repeat(255) + clef))).endsWith("x...]");
-    assertThat(LockKeys.shown(List.of("x".repeat(254) + clef + "y"))).endsWith(clef + "...]");
+    assertThat(Text.shown(List.of("x".repeat(255) + clef))).endsWith("x...]");
+    assertThat(Text.shown(List.of("x".repeat(254) + clef + "y"))).endsWith(clef + "...]");
   }
 }

@@ -8,8 +8,8 @@ import io.monolock.LockNotAcquiredException
 import io.monolock.LockOptions
 import io.monolock.LockStoreException
 import io.monolock.LockerClosedException
+import io.monolock.internal.Text
 import io.monolock.internal.adapter.LockedRequest
-import io.monolock.store.LockKeys
 import io.monolock.store.StoreProblem.Reason
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
@@ -86,7 +86,7 @@ internal class Election<T>(
     term = lock
     pauseMillis = FIRST_PAUSE_MILLIS
     isStoreFailing = false
-    LOG.info("This instance is now the leader for {}", LockKeys.escaped(key))
+    LOG.info("This instance is now the leader for {}", Text.escaped(key))
     // Unlike withLock, keepAlive also signals a release by the block.
     return unlessFailedBy(lock.keepAlive<Any>()) { block(lock) }
   }
@@ -115,7 +115,7 @@ internal class Election<T>(
     }
 
   private fun log(e: Throwable) {
-    val name = LockKeys.escaped(key)
+    val name = Text.escaped(key)
     if (e is LockLostException) {
       LOG.info("This instance is no longer the leader for {}: {}", name, e.message)
     } else if (e is LockStoreException && !isStoreFailing) {

@@ -4,7 +4,7 @@ package io.monolock.coroutines
 import io.monolock.Lock
 import io.monolock.LockOptions
 import io.monolock.ReactiveLocker
-import io.monolock.store.LockKeys
+import io.monolock.internal.Text
 import kotlinx.coroutines.CoroutineScope
 
 /**
@@ -42,5 +42,5 @@ public class KeyMutex internal constructor(
         awaitLock(options)
       }?.let { locker.runAndRelease(it, options, block) }
 
-  override fun toString(): String = "KeyMutex(${LockKeys.shown(keys)})"
+  override fun toString(): String = "KeyMutex(${Text.shown(keys)})"
 }

@@ -5,6 +5,7 @@ import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockMode;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.Text;
 import io.monolock.store.LockKeys;
 import java.util.Optional;
 import java.util.function.Function;
@@ -75,7 +76,7 @@ public final class CurrentLock {
   private static IllegalStateException onlyShared(String key) {
     return new IllegalStateException(
         "The enclosing scope only shares "
-            + LockKeys.escaped(key)
+            + Text.escaped(key)
             + ". Lock it without shared or permits, or use requireShared.");
   }
 
@@ -120,7 +121,7 @@ public final class CurrentLock {
   private static IllegalStateException notHeld(String key) {
     return new IllegalStateException(
         "The caller does not hold "
-            + LockKeys.escaped(key)
+            + Text.escaped(key)
             + ". Lock it through LockOperators, ReentrantLocker, Leadership or @Locked, and subscribe"
             + " with the Reactor context of that scope.");
   }

@@ -3,9 +3,9 @@ package io.monolock.reactor;
 
 import io.monolock.Lock;
 import io.monolock.LockException;
+import io.monolock.internal.Text;
 import io.monolock.reactor.Leadership.Change;
 import io.monolock.reactor.Leadership.Status;
-import io.monolock.store.LockKeys;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -33,7 +33,7 @@ final class LeadershipState {
   private volatile @Nullable ElectionAttempt current; // written under the monitor
 
   LeadershipState(String key) {
-    this.key = LockKeys.escaped(key); // only used in messages
+    this.key = Text.escaped(key); // only used in messages
   }
 
   ElectionAttempt enter(ElectionAttempt attempt) {

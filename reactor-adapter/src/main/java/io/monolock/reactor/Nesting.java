@@ -5,8 +5,8 @@ import io.monolock.Lock;
 import io.monolock.LockMode;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.Text;
 import io.monolock.internal.adapter.Finisher;
-import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -54,7 +54,7 @@ final class Nesting {
     if (missing.isEmpty() && flow.reentries() >= MAX_REENTRIES) {
       throw new IllegalStateException(
           "Cannot reenter the lock on "
-              + LockKeys.shown(keys)
+              + Text.shown(keys)
               + ": reentered scopes can be nested only "
               + MAX_REENTRIES
               + " deep. Lock the keys once around the recursion.");
@@ -74,14 +74,14 @@ final class Nesting {
     if (options.permits() == 1 && !areHeldExclusively()) {
       throw new IllegalStateException(
           "Cannot lock "
-              + LockKeys.shown(keys)
+              + Text.shown(keys)
               + " exclusively while an enclosing scope shares one of the keys. Make the outer lock"
               + " exclusive, or use shared(true) in the nested scope.");
     }
     if (!coverWeight(options.weight())) {
       throw new IllegalStateException(
           "The nested scope on "
-              + LockKeys.shown(keys)
+              + Text.shown(keys)
               + " has weight("
               + options.weight()
               + "), but an enclosing scope holds fewer permits. Take them all in the outer scope.");
@@ -89,14 +89,14 @@ final class Nesting {
     if (options.fenced() && !defaults.fenced() && !(isComplete() && hasOneFencingToken())) {
       throw new IllegalStateException(
           "The nested scope on "
-              + LockKeys.shown(keys)
+              + Text.shown(keys)
               + " has no fencing token. Acquire all its keys in one fenced outer lock, or turn off"
               + " fenced in the nested scope.");
     }
     if (options.token().filter(token -> !areHeldBy(token)).isPresent()) {
       throw new IllegalStateException(
           "The nested scope on "
-              + LockKeys.shown(keys)
+              + Text.shown(keys)
               + " has a different owner token than the enclosing lock. Omit the token, or use the"
               + " same one in both scopes.");
     }

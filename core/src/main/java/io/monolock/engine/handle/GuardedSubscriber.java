@@ -8,10 +8,10 @@ import io.monolock.LockLostException;
 import io.monolock.LockerClosedException;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EnclosingScope;
+import io.monolock.internal.Text;
 import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.internal.adapter.Finisher;
 import io.monolock.internal.adapter.LockedRequest;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -119,7 +119,7 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
           downstream,
           new IllegalStateException(
               "Cannot lock "
-                  + LockKeys.shown(lock.keys())
+                  + Text.shown(lock.keys())
                   + " inside "
                   + streams
                   + " other locked streams. Lock all their keys in one call."));
@@ -475,6 +475,6 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   }
 
   private String keysForLog() {
-    return LockKeys.shown(lock.keys());
+    return Text.shown(lock.keys());
   }
 }

@@ -2,8 +2,8 @@
 package io.monolock.engine.runtime;
 
 import io.monolock.LockNotAcquiredException;
+import io.monolock.internal.Text;
 import io.monolock.internal.adapter.EnclosingLocks;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.util.Collections;
 import java.util.Objects;
@@ -37,7 +37,7 @@ public interface EnclosingScope extends EnclosingLocks {
     }
     return timeout.withHint(
         "An enclosing call holds "
-            + LockKeys.shown(held)
+            + Text.shown(held)
             + (Collections.disjoint(held, timeout.keys())
                 ? ". If the holder is waiting for one of these keys, lock all keys in one call or"
                     + " always in the same order."

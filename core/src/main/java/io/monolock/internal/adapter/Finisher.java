@@ -6,7 +6,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.monolock.LockLostException;
 import io.monolock.LockOptions;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -109,7 +109,7 @@ public final class Finisher {
   }
 
   public static String nameOfBody(Set<String> keys) {
-    return "The body under lock " + LockKeys.shown(keys);
+    return "The body under lock " + Text.shown(keys);
   }
 
   /** Returns the innermost finisher around a subscriber. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.internal.adapter;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -60,7 +60,7 @@ public final class LockedRequest {
   }
 
   private static String name(Set<String> lockKeys) {
-    return "The request that locked " + LockKeys.shown(lockKeys);
+    return "The request that locked " + Text.shown(lockKeys);
   }
 
   /**

@@ -4,6 +4,7 @@ package io.monolock.redis.locks;
 import static io.monolock.redis.command.ScriptReplies.millis;
 import static io.monolock.redis.command.ScriptSender.MARKER;
 
+import io.monolock.internal.Text;
 import io.monolock.redis.command.ExtensionBatches;
 import io.monolock.redis.command.Inspection;
 import io.monolock.redis.command.KeyNames;
@@ -130,7 +131,7 @@ public final class ScriptStore implements LockStore {
       if (name.endsWith(MARKER)) {
         throw new IllegalArgumentException(
             "The key "
-                + LockKeys.escaped(name)
+                + Text.escaped(name)
                 + " is reserved; use one that does not end with "
                 + MARKER);
       }

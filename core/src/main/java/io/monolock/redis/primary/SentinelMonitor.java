@@ -8,6 +8,7 @@ import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import io.monolock.internal.Text;
 import io.monolock.redis.connection.MonitorClient;
 import io.monolock.redis.connection.MonitorConnection;
 import io.monolock.redis.connection.PipelinedConnection;
@@ -19,7 +20,6 @@ import io.monolock.redis.support.Address;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.RedactedError;
-import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.HashMap;
@@ -100,7 +100,7 @@ public final class SentinelMonitor implements Monitor {
           Reason.UNAVAILABLE,
           true,
           "Sentinel %s does not monitor a master named %s; check the master name in the RedisURI"
-              .formatted(address, LockKeys.escaped(masterName)),
+              .formatted(address, Text.escaped(masterName)),
           null);
     }
     String host = "" + hostAndPort.get(0);

@@ -2,6 +2,7 @@
 package io.monolock.redis.support;
 
 import io.lettuce.core.cluster.SlotHash;
+import io.monolock.internal.Text;
 import io.monolock.store.LockKeys;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -48,7 +49,7 @@ public final class HashSlots {
       throw new IllegalArgumentException(
           "In a cluster, all keys of a lock must be in one hash slot, but found "
               + keys.asList().stream()
-                  .map(key -> LockKeys.escaped(key) + " in slot " + of(name.apply(key)))
+                  .map(key -> Text.escaped(key) + " in slot " + of(name.apply(key)))
                   .collect(Collectors.joining(", "))
               + "; give them the same hash tag, as in {order}:1 and {order}:2");
     }
@@ -62,7 +63,7 @@ public final class HashSlots {
       throw new IllegalArgumentException(
           "In a cluster, fenced, fair and shared locks and permits cannot use a key that has a"
               + " brace but no hash tag: "
-              + LockKeys.escaped(key)
+              + Text.escaped(key)
               + "; remove the braces or add a hash tag, as in {order}:1");
     }
   }

@@ -4,7 +4,7 @@ package io.monolock.redis.support;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisException;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import io.monolock.store.LockStore;
 import java.util.Arrays;
 import java.util.regex.Pattern;
@@ -63,6 +63,6 @@ public final class RedactedError {
     for (String arg : args) {
       text = arg.length() == LockStore.TOKEN_LENGTH ? text.replace(arg, "...") : text;
     }
-    return LockKeys.escaped(text);
+    return Text.escaped(text);
   }
 }

@@ -4,7 +4,7 @@ package io.monolock.shedlock;
 import io.monolock.LockException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.time.format.DateTimeParseException;
 import java.util.List;
@@ -144,6 +144,6 @@ final class LastRun {
   }
 
   private String shownKey() {
-    return LockKeys.shown(List.of(key));
+    return Text.shown(List.of(key));
   }
 }

@@ -6,8 +6,8 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.Text;
 import io.monolock.internal.adapter.JobKeys;
-import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -149,7 +149,7 @@ public final class JobStore {
 
   @Override
   public String toString() {
-    return LockKeys.shown(List.of(stem));
+    return Text.shown(List.of(stem));
   }
 
   private static LockOptions options(Duration ttl) {

@@ -5,8 +5,8 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.monolock.LockerClosedException;
+import io.monolock.internal.Text;
 import io.monolock.internal.adapter.EnclosingLocks;
-import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -97,7 +97,7 @@ final class RunRecorder {
               .next(trigger)
               .with("run", marker.id)
               .with("runner", runner)
-              .with("instance", LockKeys.shortened(instance, LONGEST_INSTANCE))
+              .with("instance", Text.shortened(instance, LONGEST_INSTANCE))
               .with("started", Schedulers.parallel().now(MILLISECONDS));
     }
     scope = locks;

@@ -2,9 +2,9 @@
 package io.monolock.spring.actuate;
 
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.Text;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
-import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -142,7 +142,7 @@ final class StoredLocks {
 
     static StoredHolder of(Holder holder) {
       return new StoredHolder(
-          holder.metadata().map(text -> LockKeys.shortened(text, MAX_METADATA_CHARS)).orElse(null),
+          holder.metadata().map(text -> Text.shortened(text, MAX_METADATA_CHARS)).orElse(null),
           millis(holder.remaining()));
     }
   }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.properties;
 
+import io.monolock.internal.Text;
 import io.monolock.spring.checks.refusal.Refusal;
 import io.monolock.spring.checks.refusal.StartupRefusedException;
-import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -54,7 +54,7 @@ public final class KeyPrefixCheck {
 
   private static Refusal refusal(String prefix, String problem, String fix) {
     return new Refusal(
-        KEY_PREFIX + " '" + LockKeys.escaped(prefix) + "' " + problem,
+        KEY_PREFIX + " '" + Text.escaped(prefix) + "' " + problem,
         fix
             + " If instances run with this prefix, stop all instances first, because old and new"
             + " ones would not exclude each other. To keep it, set it on your own LockStore bean"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.properties;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -70,6 +70,6 @@ record ListedProperty(ConfigurationPropertyName name, ConfigurationPropertySourc
 
   @Override
   public String toString() {
-    return LockKeys.escaped(name.toString()) + " (from " + origin() + ")";
+    return Text.escaped(name.toString()) + " (from " + origin() + ")";
   }
 }

@@ -8,11 +8,11 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.resource.ClientResources;
+import io.monolock.internal.Text;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.redis.connection.MaintenanceNotices;
 import io.monolock.spring.properties.BooleanProperties;
 import io.monolock.spring.properties.KeyPrefixCheck;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -102,7 +102,7 @@ final class LockRedisClient {
         BooleanProperties.get(environment, "monolock.hash-tag-auxiliary-keys", false);
     boolean parks = BooleanProperties.get(environment, "monolock.park-attempts", true);
     boolean evicts = BooleanProperties.get(environment, "monolock.allow-eviction", false);
-    LOG.info("Locks are stored in {}, key prefix '{}'", access, LockKeys.escaped(keyPrefix));
+    LOG.info("Locks are stored in {}, key prefix '{}'", access, Text.escaped(keyPrefix));
     try {
       return builder
           .keyPrefix(keyPrefix)

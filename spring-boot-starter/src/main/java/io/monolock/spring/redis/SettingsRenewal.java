@@ -3,7 +3,7 @@ package io.monolock.spring.redis;
 
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.util.List;
 import java.util.function.Consumer;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -69,7 +69,7 @@ final class SettingsRenewal {
       apply(source.read());
       String prefix = readKeyPrefix();
       if (!prefix.equals(keyPrefix)) {
-        warnAboutMove("monolock.key-prefix", "'" + LockKeys.escaped(prefix) + "'");
+        warnAboutMove("monolock.key-prefix", "'" + Text.escaped(prefix) + "'");
       }
     } catch (RuntimeException e) {
       // The message is left out because it may quote a password.
@@ -104,7 +104,7 @@ final class SettingsRenewal {
             + " them with these settings in place before the locker is created. To choose their"
             + " server independently of the application's, set monolock.redis.url.",
         initial,
-        LockKeys.escaped(keyPrefix),
+        Text.escaped(keyPrefix),
         origin,
         target);
   }

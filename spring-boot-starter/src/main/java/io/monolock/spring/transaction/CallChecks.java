@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.transaction;
 
+import io.monolock.internal.Text;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.reactor.ReentrantLocker;
 import io.monolock.spring.transaction.LockRequest.Declaration;
-import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -45,7 +45,7 @@ record CallChecks(TransactionRules rules, NestedManagers nestedManagers) {
       throw new IllegalStateException(
           request.callerName()
               + ": a suspended transaction of the caller holds the lock on "
-              + LockKeys.shown(held.keys())
+              + Text.shown(held.keys())
               + " until it completes. Make this call in that transaction."
               + OPT_OUT
               + (mayLend ? " If this call does not touch that data, set it on this call." : ""));
@@ -58,7 +58,7 @@ record CallChecks(TransactionRules rules, NestedManagers nestedManagers) {
       if (waitsFor(request, held)) {
         throw new IllegalStateException(
             "Lock.lock() would wait indefinitely: a transaction of this thread holds the lock on "
-                + LockKeys.shown(held.keys())
+                + Text.shown(held.keys())
                 + " until it completes. Use withLock of the BlockingLocker bean or @Locked, which"
                 + " reuse that lock."
                 + OPT_OUT);
@@ -96,7 +96,7 @@ record CallChecks(TransactionRules rules, NestedManagers nestedManagers) {
           request.callerName()
               + " joins a transaction of its own manager, but runs inside one of another manager."
               + " The lock on "
-              + LockKeys.shown(request.keys())
+              + Text.shown(request.keys())
               + " would end with that inner transaction, so the next holder could miss the method's"
               + " writes. Call the method outside the inner transaction, or move the lock to the"
               + " method that starts the outer one. If another lock covers that transaction, set"

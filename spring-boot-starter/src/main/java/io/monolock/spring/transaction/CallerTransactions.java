@@ -2,7 +2,7 @@
 package io.monolock.spring.transaction;
 
 import io.monolock.LockNotAcquiredException;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
@@ -45,7 +45,7 @@ record CallerTransactions(@Nullable TransactionLocks current, List<TransactionLo
     if (held.isEmpty()) {
       return timeout.withHint("The caller has an open transaction." + rowsAndPool);
     }
-    String holds = "The caller's transaction holds " + LockKeys.shown(held) + " until it completes";
+    String holds = "The caller's transaction holds " + Text.shown(held) + " until it completes";
     return timeout.withHint(
         Collections.disjoint(held, timeout.keys())
             ? holds

@@ -5,9 +5,9 @@ import static io.monolock.spring.transaction.ReactiveCommits.OTHER_COMMIT_TIMEOU
 import static io.monolock.spring.transaction.ReactiveCommits.OWN_TRANSACTION_TIMEOUT;
 
 import io.monolock.Lock;
+import io.monolock.internal.Text;
 import io.monolock.reactor.CurrentLock;
 import io.monolock.spring.transaction.ReactiveCommits.Progress;
-import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -166,7 +166,7 @@ final class CancellationGuard {
         "Releasing the lock on {} although the transaction of its cancelled call has not ended"
             + " after {} s. The next holder can miss its writes. Check the database, or set"
             + " finishOnCancel = true to wait without this limit.",
-        LockKeys.shown(lock.keys()),
+        Text.shown(lock.keys()),
         OWN_TRANSACTION_TIMEOUT.toSeconds());
   }
 }

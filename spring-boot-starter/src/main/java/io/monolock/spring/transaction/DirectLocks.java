@@ -2,8 +2,8 @@
 package io.monolock.spring.transaction;
 
 import io.monolock.LockLostException;
+import io.monolock.internal.Text;
 import io.monolock.internal.adapter.GrantedLock;
-import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -42,7 +42,7 @@ final class DirectLocks {
                 : new IllegalStateException(
                     veto
                         + ": the lock on "
-                        + LockKeys.shown(freed)
+                        + Text.shown(freed)
                         + " was taken in it and has already ended, so the next holder could miss"
                         + " its writes. Take the lock before this transaction begins, or use"
                         + " @Locked on a method that is blocking or reactive like the transaction."

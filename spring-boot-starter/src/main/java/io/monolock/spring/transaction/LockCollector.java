@@ -3,7 +3,7 @@ package io.monolock.spring.transaction;
 
 import io.monolock.Lock;
 import io.monolock.LockOptions;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -85,7 +85,7 @@ final class LockCollector {
     return new IllegalStateException(
         request.callerName()
             + " needs the write lock, but its transaction holds a read lock on "
-            + LockKeys.shown(readLock.keys())
+            + Text.shown(readLock.keys())
             + ". Another writer could get in between and outdate what the transaction has read,"
             + " such as cached JPA entities. Take the write lock first. If the writer does not rely"
             + " on that data, set holdUntilCommit = false on the reader.");

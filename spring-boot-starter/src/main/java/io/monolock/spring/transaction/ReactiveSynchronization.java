@@ -3,7 +3,7 @@ package io.monolock.spring.transaction;
 
 import static io.monolock.spring.transaction.SuspendedTransactions.KEY;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -185,7 +185,7 @@ final class ReactiveSynchronization implements TransactionSynchronization, Order
           "Releasing the locks on {}, because their reactive transaction has not completed since"
               + " it was suspended. It was probably cancelled. If it is still running, it cannot"
               + " commit; raise the TTL.",
-          LockKeys.shown(locks.heldKeys()));
+          Text.shown(locks.heldKeys()));
       completeInBackground();
     } else if (!locks.gate().isIdle() || locks.holdsAnyKey()) {
       scheduleCheck();

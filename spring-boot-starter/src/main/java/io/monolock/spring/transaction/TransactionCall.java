@@ -9,6 +9,7 @@ import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
 import io.monolock.blocking.BlockingLocker;
+import io.monolock.blocking.Internals;
 import io.monolock.internal.adapter.GrantedLock;
 import io.monolock.internal.adapter.LockedRequest;
 import io.monolock.reactor.CurrentLock;
@@ -103,7 +104,8 @@ final class TransactionCall {
                       .acquire(request.keys(), withRemainingWait(options))
                       .doOnNext(this::allowHandover));
       T result =
-          blocking.withLockFrom(
+          Internals.withLockFrom(
+              blocking,
               request.keys(),
               Mono.fromDirect(acquisition),
               lock -> {

@@ -3,8 +3,8 @@ package io.monolock.spring.transaction;
 
 import io.monolock.LockException;
 import io.monolock.LockLostException;
+import io.monolock.internal.Text;
 import io.monolock.reactor.ReentrantLocker;
-import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -57,7 +57,7 @@ final class TransactionLocks {
   }
 
   String shownName() {
-    return name == null ? "(unnamed)" : LockKeys.escaped(name);
+    return name == null ? "(unnamed)" : Text.escaped(name);
   }
 
   boolean isReadOnly() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.transaction;
 
-import io.monolock.store.LockKeys;
+import io.monolock.internal.Text;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -30,7 +30,7 @@ final class TransactionWarnings {
           "The lock on {} ended before a cache write of the transaction {}, because an afterCommit"
               + " callback took a lock or started a transaction. The next holder can read a stale"
               + " entry. Move that callback's work to a @TransactionalEventListener.",
-          LockKeys.shown(keys),
+          Text.shown(keys),
           transaction.shownName());
     }
   }
@@ -47,7 +47,7 @@ final class TransactionWarnings {
           outcome,
           time.toMillis(),
           transaction.shownName(),
-          LockKeys.shown(transaction.heldKeys()));
+          Text.shown(transaction.heldKeys()));
     }
   }
 

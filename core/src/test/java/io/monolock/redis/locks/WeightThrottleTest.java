@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.redis.waiting;
+package io.monolock.redis.locks;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

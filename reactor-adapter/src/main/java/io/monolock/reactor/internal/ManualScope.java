@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.reactor;
+package io.monolock.reactor.internal;
 
 import io.monolock.Lock;
 import io.monolock.LockLostException;
 import io.monolock.LockerClosedException;
-import io.monolock.ReactiveLocker;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 import reactor.util.context.Context;
 import reactor.util.context.ContextView;
 
 /**
- * A lock scope for work that is not a publisher, such as a coroutine or a blocking call. It is a
- * building block for adapters; applications use {@code withLock}.
+ * A lock scope for work that is not a publisher, such as a coroutine or a blocking call.
  *
  * <p>Between {@link #open} and {@link #close}, a placeholder runs as the body of {@link
  * Lock#releaseAfter(Mono, Mono)}. The locker therefore applies its usual rules for refresh, loss,
@@ -41,18 +40,18 @@ public final class ManualScope {
    * Takes ownership of a lock and refreshes it until the scope is closed. Check {@link #isHeld}
    * before starting the work, because the lock may already have ended.
    *
-   * @param locker the locker that granted the lock
    * @param lock a lock that no other scope owns
+   * @param asCurrent makes it the current lock of a context
    * @param caller the caller's context, which identifies the enclosing scopes
    * @param onAbort called at most once, on any thread, if the lock is lost or the locker closes; it
    *     should tell the work to stop and must not block
    * @return a scope that the caller must close
    */
   public static ManualScope open(
-      ReactiveLocker locker, Lock lock, ContextView caller, Runnable onAbort) {
+      Lock lock, Function<Context, Context> asCurrent, ContextView caller, Runnable onAbort) {
     ManualScope scope = new ManualScope(lock, caller, onAbort);
     lock.releaseAfter(
-            Mono.deferContextual(scope::placeholder).contextWrite(CurrentLock.with(locker, lock)),
+            Mono.deferContextual(scope::placeholder).contextWrite(asCurrent),
             scope.workEnded.asMono())
         .subscribe(null, scope::onError, scope.outcome::tryEmitEmpty, Context.of(caller));
     return scope;
@@ -76,7 +75,7 @@ public final class ManualScope {
 
   /**
    * Returns the context with which the work should subscribe to publishers. It makes the lock their
-   * {@link CurrentLock} and nests their scopes in this one.
+   * current lock and nests their scopes in this one.
    *
    * @return the caller's context with this scope added
    */
