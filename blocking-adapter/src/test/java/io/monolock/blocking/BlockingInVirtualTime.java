@@ -4,9 +4,9 @@ package io.monolock.blocking;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.ReentrantLocker;
-import io.monolock.store.DelegatingLockStore;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.monolock.LockLostException;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.LockStore;
 import java.io.IOException;
 import java.util.List;

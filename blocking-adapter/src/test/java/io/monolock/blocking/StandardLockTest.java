@@ -10,10 +10,11 @@ import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.StoreFailure;
@@ -156,7 +157,7 @@ class StandardLockTest {
       }
 
       @Override
-      public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+      public Mono<Boolean> extend(ExtendRequest request) {
         return reply;
       }
     };
@@ -330,11 +331,10 @@ class StandardLockTest {
     LockStore flaky =
         new DelegatingLockStore(store) {
           @Override
-          public Mono<Grant> acquire(
-              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+          public Mono<Grant> acquire(AcquireRequest request) {
             return down.get()
                 ? Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null))
-                : super.acquire(keys, token, metadata, ttl, fenced);
+                : super.acquire(request);
           }
         };
     Lock onFlaky =
@@ -357,10 +357,8 @@ class StandardLockTest {
     LockStore slow =
         new DelegatingLockStore(InMemoryLockStore.create()) {
           @Override
-          public Mono<Grant> acquire(
-              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-            return super.acquire(keys, token, metadata, ttl, fenced)
-                .delayElement(Duration.ofMillis(100));
+          public Mono<Grant> acquire(AcquireRequest request) {
+            return super.acquire(request).delayElement(Duration.ofMillis(100));
           }
         };
     ReactiveLocker distant = ReactiveLocker.builder(slow).commandTimeout(TIMEOUT).build();

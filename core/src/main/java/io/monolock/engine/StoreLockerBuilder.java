@@ -133,7 +133,7 @@ public final class StoreLockerBuilder implements ReactiveLocker.Builder {
     Shutdown shutdown = new Shutdown(engine, queues, closeTimeout, ownsTimer ? scheduler : null);
     StoreLocker locker =
         new StoreLocker(engine, queues, shutdown, defaults, maxRequestBytes, acquisitionOperators);
-    locker.watchPrimaryChanges();
+    locker.watchStoreEvents();
     return locker;
   }
 

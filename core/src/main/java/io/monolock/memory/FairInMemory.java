@@ -2,12 +2,10 @@
 package io.monolock.memory;
 
 import io.monolock.internal.Text;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
-import io.monolock.store.LockKeys;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /** The view of an {@link InMemoryLockStore} for fair exclusive locks. */
@@ -33,41 +31,16 @@ final class FairInMemory extends OrderedInMemory {
   }
 
   @Override
-  Grant take(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, long now) {
-    return memory.take(keys, token, metadata, ttl, fenced, now);
+  Grant take(AcquireRequest request, long now) {
+    return memory.take(request, now);
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return memory.atomically(now -> transferAt(keys, from, to, metadata, ttl, fenced, null, now));
-  }
-
-  @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      Turn next) {
-    return memory.atomically(now -> transferAt(keys, from, to, metadata, ttl, fenced, next, now));
-  }
-
-  private Transfer transferAt(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      @Nullable Turn next,
-      long now) {
-    return memory.release(keys, from, Duration.ZERO, now)
-        ? new Transfer(true, attempt(keys, to, metadata, ttl, fenced, next, now))
-        : new Transfer(
-            false,
-            memory.atomically(later -> attempt(keys, to, metadata, ttl, fenced, next, later)));
+  public Mono<Transfer> transfer(String from, AcquireRequest next) {
+    return memory.atomically(
+        now ->
+            memory.release(next.keys(), from, Duration.ZERO, now)
+                ? new Transfer(true, attempt(next, now))
+                : new Transfer(false, acquire(next)));
   }
 }

@@ -3,6 +3,8 @@ package io.monolock.memory;
 
 import static java.util.Comparator.naturalOrder;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.Incarnation;
@@ -11,11 +13,12 @@ import io.monolock.store.LockInfo.HoldMode;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.QuorumMember;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
 import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
-import io.monolock.store.WaiterToken;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
@@ -124,20 +127,21 @@ public final class InMemoryLockStore implements LockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return atomically(now -> take(keys, token, metadata, ttl, fenced, now));
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return atomically(now -> take(request, now));
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+  public Mono<Boolean> extend(ExtendRequest request) {
     return atomically(
-        now -> holdsAll(keys, token, now) && replaceAll(keys, now, e -> e.expiringAfter(now, ttl)));
+        now ->
+            holdsAll(request.keys(), request.token(), now)
+                && replaceAll(request.keys(), now, e -> e.expiringAfter(now, request.ttl())));
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return atomically(now -> release(keys, token, keepFor, now));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return atomically(now -> release(request.keys(), request.token(), request.keepFor(), now));
   }
 
   boolean release(LockKeys keys, String token, Duration keepFor, long now) {
@@ -156,25 +160,12 @@ public final class InMemoryLockStore implements LockStore {
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Transfer> transfer(String from, AcquireRequest next) {
     return atomically(
         now ->
-            release(keys, from, Duration.ZERO, now)
-                ? new Transfer(true, take(keys, to, metadata, ttl, fenced, now))
-                : new Transfer(false, acquire(keys, to, metadata, ttl, fenced)));
-  }
-
-  @Override
-  public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-    return atomically(
-        now -> {
-          if (!holdsAll(keys, token, now)) {
-            return false;
-          }
-          lastFencingToken = Math.max(lastFencingToken, number);
-          return replaceAll(keys, now, e -> e.withFencingToken(Math.max(e.fencingToken, number)));
-        });
+            release(next.keys(), from, Duration.ZERO, now)
+                ? new Transfer(true, take(next, now))
+                : new Transfer(false, acquire(next)));
   }
 
   /**
@@ -183,13 +174,28 @@ public final class InMemoryLockStore implements LockStore {
    * <p>Each store acts as a separate server that started when the store was created.
    */
   @Override
-  public void becomeMember() {
+  public QuorumMember becomeMember() {
     isMember = true;
+    return new Member();
   }
 
-  @Override
-  public Mono<Void> declareNew() {
-    return atomically(now -> incarnationStart = now - LONG_AGO.toNanos()).then();
+  private final class Member implements QuorumMember {
+    @Override
+    public Mono<Void> declareNew() {
+      return atomically(now -> incarnationStart = now - LONG_AGO.toNanos()).then();
+    }
+
+    @Override
+    public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
+      return atomically(
+          now -> {
+            if (!holdsAll(keys, token, now)) {
+              return false;
+            }
+            lastFencingToken = Math.max(lastFencingToken, number);
+            return replaceAll(keys, now, e -> e.withFencingToken(Math.max(e.fencingToken, number)));
+          });
+    }
   }
 
   private Incarnation incarnation(long now) {
@@ -271,11 +277,10 @@ public final class InMemoryLockStore implements LockStore {
    * <p>A release emits on the releasing thread, and an expiry on a thread of the clock.
    */
   @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
+  public Flux<LockKeys> wakeUps(LockKeys keys, @Nullable String token) {
     return Flux.create(
         sink -> {
           Runnable waiter = () -> sink.next(keys);
-          String token = WaiterToken.from(sink.contextView());
           await(keys, token, waiter);
           waiter.run();
           sink.onDispose(() -> leave(keys, token, waiter));
@@ -387,7 +392,10 @@ public final class InMemoryLockStore implements LockStore {
     return woken;
   }
 
-  Grant take(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, long now) {
+  Grant take(AcquireRequest request, long now) {
+    LockKeys keys = request.keys();
+    String token = request.token();
+    String metadata = request.metadata();
     keys.asList().forEach(key -> waiters.setQueued(key, token, false));
     Stream<Duration> exclusive =
         entriesOf(keys, now).filter(e -> !e.token.equals(token)).map(e -> e.remaining(now));
@@ -405,13 +413,16 @@ public final class InMemoryLockStore implements LockStore {
     }
     boolean fresh = entriesOf(keys, now).findAny().isEmpty();
     OptionalLong fencingToken =
-        fenced ? OptionalLong.of(fencingTokenFor(keys, token, now)) : OptionalLong.empty();
+        request.fenced()
+            ? OptionalLong.of(fencingTokenFor(keys, token, now))
+            : OptionalLong.empty();
     for (String key : keys.asList()) {
       Entry before = live(key, now);
       Entry own = before == null ? new Entry(token, metadata, 0, now) : before.with(metadata);
       put(
           key,
-          own.withFencingToken(fencingToken.orElse(own.fencingToken)).expiringAfter(now, ttl),
+          own.withFencingToken(fencingToken.orElse(own.fencingToken))
+              .expiringAfter(now, request.ttl()),
           now);
     }
     return granted(fresh, fencingToken, now);

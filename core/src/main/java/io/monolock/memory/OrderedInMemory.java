@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.memory;
 
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.KeyQueue.Entry;
 import io.monolock.memory.KeyQueue.Kind;
 import io.monolock.memory.KeyQueue.Position;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -13,7 +14,6 @@ import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /** A view of an {@link InMemoryLockStore} whose waiters are served in FIFO order. */
@@ -46,25 +46,20 @@ abstract class OrderedInMemory extends DelegatingLockStore {
   abstract Duration busy(String key, long now);
 
   /** Acquires keys that have room for the caller. */
-  abstract Grant take(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, long now);
+  abstract Grant take(AcquireRequest request, long now);
 
   /** Runs an attempt that respects the queue. */
-  final Grant attempt(
-      LockKeys keys,
-      String token,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      @Nullable Turn turn,
-      long now) {
+  final Grant attempt(AcquireRequest request, long now) {
+    LockKeys keys = request.keys();
+    String token = request.token();
+    Turn turn = request.turn();
     List<String> needed = keys.asList().stream().filter(key -> !has(key, token, now)).toList();
     long arrival = memory.queues.arrival(keys.asList(), token, turn, now);
     Entry waiter = new Entry(token, kind, permits, weight, arrival, now + ENTRY_TTL, false);
     boolean moves = turn != null && !turn.hasPlace();
     if (needed.stream()
         .allMatch(key -> admits(key, moves ? inherited(key, waiter, now) : waiter, now))) {
-      Grant grant = take(keys, token, metadata, ttl, fenced, now);
+      Grant grant = take(request, now);
       if (turn != null) {
         keys.asList().forEach(key -> memory.leaveQueue(key, token));
       }
@@ -145,15 +140,8 @@ abstract class OrderedInMemory extends DelegatingLockStore {
   }
 
   @Override
-  public final Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return memory.atomically(now -> attempt(keys, token, metadata, ttl, fenced, null, now));
-  }
-
-  @Override
-  public final Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return memory.atomically(now -> attempt(keys, token, metadata, ttl, fenced, turn, now));
+  public final Mono<Grant> acquire(AcquireRequest request) {
+    return memory.atomically(now -> attempt(request, now));
   }
 
   @Override

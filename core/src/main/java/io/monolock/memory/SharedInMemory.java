@@ -4,18 +4,19 @@ package io.monolock.memory;
 import static java.util.Comparator.naturalOrder;
 
 import io.monolock.internal.Text;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.OptionalLong;
-import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
 /** The view of an {@link InMemoryLockStore} for read locks and permits. */
@@ -60,13 +61,16 @@ final class SharedInMemory extends OrderedInMemory {
   }
 
   @Override
-  Grant take(LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, long now) {
+  Grant take(AcquireRequest request, long now) {
+    LockKeys keys = request.keys();
+    String token = request.token();
     boolean fresh = keys.asList().stream().noneMatch(key -> has(key, token, now));
     for (String key : keys.asList()) {
-      memory.sharesToJoin(key, now).join(token, metadata, weight, ttl, now);
+      memory.sharesToJoin(key, now).join(token, request.metadata(), weight, request.ttl(), now);
       memory.onSharesChanged(key, now);
     }
-    return memory.granted(fresh, fenced ? fencingToken(keys, now) : OptionalLong.empty(), now);
+    return memory.granted(
+        fresh, request.fenced() ? fencingToken(keys, now) : OptionalLong.empty(), now);
   }
 
   private OptionalLong fencingToken(LockKeys keys, long now) {
@@ -87,14 +91,14 @@ final class SharedInMemory extends OrderedInMemory {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+  public Mono<Boolean> extend(ExtendRequest request) {
     return memory.atomically(
         now -> {
-          if (!holdsAll(keys, token, now)) {
+          if (!holdsAll(request.keys(), request.token(), now)) {
             return false;
           }
-          for (String key : keys.asList()) {
-            memory.sharesToJoin(key, now).join(token, null, weight, ttl, now);
+          for (String key : request.keys().asList()) {
+            memory.sharesToJoin(key, now).join(request.token(), null, weight, request.ttl(), now);
             memory.onSharesChanged(key, now);
           }
           return true;
@@ -102,8 +106,8 @@ final class SharedInMemory extends OrderedInMemory {
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return memory.atomically(now -> leave(keys, token, keepFor, now));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return memory.atomically(now -> leave(request.keys(), request.token(), request.keepFor(), now));
   }
 
   private boolean leave(LockKeys keys, String token, Duration keepFor, long now) {
@@ -136,59 +140,24 @@ final class SharedInMemory extends OrderedInMemory {
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return transferInOrder(keys, from, to, metadata, ttl, fenced, null);
-  }
-
-  @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      Turn next) {
-    return transferInOrder(keys, from, to, metadata, ttl, fenced, next);
-  }
-
-  private Mono<Transfer> transferInOrder(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      @Nullable Turn next) {
+  public Mono<Transfer> transfer(String from, AcquireRequest next) {
     if (permits == Mode.UNLIMITED) {
-      return next == null
-          ? super.transfer(keys, from, to, metadata, ttl, fenced)
-          : super.transfer(keys, from, to, metadata, ttl, fenced, next);
+      return super.transfer(from, next);
     }
     return memory.atomically(
         now ->
-            holdsAll(keys, from, now)
-                ? new Transfer(true, transferAt(keys, from, to, metadata, ttl, next, now))
-                : new Transfer(
-                    false,
-                    memory.atomically(
-                        later -> attempt(keys, to, metadata, ttl, fenced, next, later))));
+            holdsAll(next.keys(), from, now)
+                ? new Transfer(true, transferAt(from, next, now))
+                : new Transfer(false, acquire(next)));
   }
 
   /** A release and an acquisition in one step, which wakes waiters only if it frees a permit. */
-  private Grant transferAt(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      @Nullable Turn next,
-      long now) {
+  private Grant transferAt(String from, AcquireRequest next, long now) {
+    LockKeys keys = next.keys();
     boolean freesPermits =
         keys.asList().stream().anyMatch(key -> memory.sharesToJoin(key, now).weight(from) > weight);
     keys.asList().forEach(key -> memory.sharesToJoin(key, now).leave(from));
-    Grant grant = attempt(keys, to, metadata, ttl, false, next, now);
+    Grant grant = attempt(next, now);
     if (freesPermits || !(grant instanceof Grant.Granted granted && granted.fresh())) {
       for (String key : keys.asList()) {
         memory.wake(key);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.store;
 
+import java.time.Duration;
 import reactor.core.publisher.Mono;
 
 /**
@@ -21,5 +22,19 @@ public record Transfer(boolean released, Mono<Grant> grant) {
    */
   public Transfer(boolean released, Grant grant) {
     this(released, Mono.just(grant));
+  }
+
+  /**
+   * Implements {@link LockStore#transfer} with a release and an acquisition.
+   *
+   * @param store the store to call
+   * @param from the owner token of the current holder
+   * @param next the acquisition for the next holder
+   * @return the results of both calls
+   */
+  public static Mono<Transfer> inTwoCalls(LockStore store, String from, AcquireRequest next) {
+    return store
+        .release(new ReleaseRequest(next.keys(), from, Duration.ZERO))
+        .map(released -> new Transfer(released, store.acquire(next)));
   }
 }

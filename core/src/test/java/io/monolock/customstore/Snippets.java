@@ -4,11 +4,14 @@ package io.monolock.customstore;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
@@ -16,6 +19,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Nested;
@@ -62,8 +66,9 @@ final class MapLockStore implements LockStore {
   private boolean closed;
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Grant> acquire(AcquireRequest request) {
+    LockKeys keys = request.keys();
+    String token = request.token();
     return transaction(
         () -> {
           Optional<Duration> conflict =
@@ -81,28 +86,24 @@ final class MapLockStore implements LockStore {
           for (String key : keys.asList()) {
             Row row = table.computeIfAbsent(key, absent -> new Row());
             row.token = token;
-            row.metadata = metadata;
+            row.metadata = request.metadata();
             row.fence = fence;
-            extendRow(row, ttl);
+            extendRow(row, request.ttl());
           }
-          return new Grant.Granted(fresh, fenced ? OptionalLong.of(fence) : OptionalLong.empty());
+          return new Grant.Granted(
+              fresh, request.fenced() ? OptionalLong.of(fence) : OptionalLong.empty());
         });
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return ifOwner(keys, token, () -> rows(keys).forEach(row -> extendRow(row, ttl)));
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return ifOwner(request.keys(), request.token(), row -> extendRow(row, request.ttl()));
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return ifOwner(
-        keys, token, () -> rows(keys).forEach(row -> row.expiresAt = now + keepFor.toMillis()));
-  }
-
-  @Override
-  public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-    return ifOwner(keys, token, () -> lastFence = Math.max(lastFence, number));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    long keepFor = request.keepFor().toMillis();
+    return ifOwner(request.keys(), request.token(), row -> row.expiresAt = now + keepFor);
   }
 
   @Override
@@ -150,12 +151,12 @@ final class MapLockStore implements LockStore {
         });
   }
 
-  private Mono<Boolean> ifOwner(LockKeys keys, String token, Runnable update) {
+  private Mono<Boolean> ifOwner(LockKeys keys, String token, Consumer<Row> update) {
     return transaction(
         () -> {
           boolean owner = owns(keys, token);
           if (owner) {
-            update.run();
+            rows(keys).forEach(update);
           }
           return owner;
         });

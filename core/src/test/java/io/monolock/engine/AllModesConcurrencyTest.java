@@ -10,10 +10,12 @@ import io.monolock.LockMode;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -170,10 +172,10 @@ class AllModesConcurrencyTest {
     LockStore fair = memory.in(new Mode(1, true));
     LockKeys all = LockKeys.of(KEYS);
     String token = "t".repeat(22);
-    assertThat(fair.acquire(all, token, "", OPTIONS.ttl(), false).block())
+    assertThat(fair.acquire(new AcquireRequest(all, token, "", OPTIONS.ttl(), false)).block())
         .as("fair attempt after seed %d", seed)
         .isInstanceOf(Grant.Granted.class);
-    assertThat(fair.release(all, token, Duration.ZERO).block()).isTrue();
+    assertThat(fair.release(new ReleaseRequest(all, token, Duration.ZERO)).block()).isTrue();
   }
 
   private static boolean isIdle(StoreLocker locker) {

@@ -13,7 +13,8 @@ import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import io.monolock.store.LockKeys;
@@ -294,9 +295,8 @@ class BurstTest {
           }
 
           @Override
-          public Mono<Grant> acquire(
-              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-            return server.of(super.acquire(keys, token, metadata, ttl, fenced));
+          public Mono<Grant> acquire(AcquireRequest request) {
+            return server.of(super.acquire(request));
           }
         };
     ReactiveLocker locker =

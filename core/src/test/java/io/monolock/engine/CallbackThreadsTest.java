@@ -8,12 +8,15 @@ import io.monolock.Lock;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.Map;
@@ -400,19 +403,18 @@ class CallbackThreadsTest {
     }
 
     @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-      return store.acquire(keys, token, metadata, ttl, fenced).publishOn(eventLoop);
+    public Mono<Grant> acquire(AcquireRequest request) {
+      return store.acquire(request).publishOn(eventLoop);
     }
 
     @Override
-    public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-      return store.extend(keys, token, ttl).publishOn(eventLoop);
+    public Mono<Boolean> extend(ExtendRequest request) {
+      return store.extend(request).publishOn(eventLoop);
     }
 
     @Override
-    public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-      return store.release(keys, token, keepFor).publishOn(eventLoop);
+    public Mono<Boolean> release(ReleaseRequest request) {
+      return store.release(request).publishOn(eventLoop);
     }
 
     @Override

@@ -8,9 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.InVirtualTime;
-import io.monolock.store.LockKeys;
+import io.monolock.store.StoreEvent;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
@@ -34,7 +35,7 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
   private final ReactiveLocker locker = builder(shards).commandTimeout(ofSeconds(2)).build();
 
   private final class Shards extends DelegatingLockStore {
-    final Sinks.Many<String> changes = Sinks.many().multicast().directBestEffort();
+    final Sinks.Many<StoreEvent> changes = Sinks.many().multicast().directBestEffort();
     int failureMillis;
     boolean isLeaderShardDown;
     boolean areOthersSlow;
@@ -49,22 +50,20 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     }
 
     @Override
-    public Flux<String> primaryChanges() {
+    public Flux<StoreEvent> events() {
       return changes.asFlux();
     }
 
     @Override
-    public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-      if (keys.asSet().contains("leader")) {
-        return isLeaderShardDown
-            ? failAfter(leaderFailureMillis, "a")
-            : store.extend(keys, token, ttl);
+    public Mono<Boolean> extend(ExtendRequest request) {
+      if (request.keys().asSet().contains("leader")) {
+        return isLeaderShardDown ? failAfter(leaderFailureMillis, "a") : store.extend(request);
       }
       if (areOthersSlow) {
-        return store.extend(keys, token, ttl).delayElement(ofMillis(failureMillis), time);
+        return store.extend(request).delayElement(ofMillis(failureMillis), time);
       }
       failedChecks++;
-      return failAfter(failureMillis, doMessagesVary ? keys.toString() : "b");
+      return failAfter(failureMillis, doMessagesVary ? request.keys().toString() : "b");
     }
 
     private Mono<Boolean> failAfter(int millis, String shard) {
@@ -91,7 +90,7 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
   }
 
   private void signalChange() {
-    shards.changes.tryEmitNext("change");
+    shards.changes.tryEmitNext(new StoreEvent.PrimaryChanged("change"));
     time.advanceTime();
   }
 
@@ -271,7 +270,7 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     advanceTime(ofSeconds(10));
 
     for (int i = 0; i < 4; i++) {
-      shards.changes.tryEmitNext("change");
+      shards.changes.tryEmitNext(new StoreEvent.PrimaryChanged("change"));
       advanceTime(ofSeconds(2));
     }
     for (int i = 0; i < 4; i++) {

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.engine.ScriptedStore.HeldBack;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreProblem;
@@ -108,7 +109,9 @@ class DelayedCommandTest {
     env.run(env.locker.tryWithLock("a", JOB, Mono.just(1)));
     env.advanceTime(Duration.ofSeconds(2));
 
-    env.get(env.memory.acquire(LockKeys.of("a"), env.store.tokens().get(0), "", JOB.ttl(), false));
+    env.get(
+        env.memory.acquire(
+            new AcquireRequest(LockKeys.of("a"), env.store.tokens().get(0), "", JOB.ttl(), false)));
 
     assertFreedWhenMinimumHoldEnds();
   }

@@ -3,12 +3,14 @@ package io.monolock.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
-import io.monolock.store.Turn;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.List;
 import java.util.TreeMap;
@@ -49,9 +51,15 @@ final class FirstLetterPartitionedStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return store.acquire(requireSinglePart(keys), token, metadata, ttl, fenced, turn);
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return store.acquire(
+        new AcquireRequest(
+                requireSinglePart(request.keys()),
+                request.token(),
+                request.metadata(),
+                request.ttl(),
+                request.fenced())
+            .withTurn(request.turn()));
   }
 
   private LockKeys requireSinglePart(LockKeys keys) {
@@ -60,19 +68,15 @@ final class FirstLetterPartitionedStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return store.acquire(requireSinglePart(keys), token, metadata, ttl, fenced);
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return store.extend(
+        new ExtendRequest(requireSinglePart(request.keys()), request.token(), request.ttl()));
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return store.extend(requireSinglePart(keys), token, ttl);
-  }
-
-  @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return store.release(requireSinglePart(keys), token, keepFor);
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return store.release(
+        new ReleaseRequest(requireSinglePart(request.keys()), request.token(), request.keepFor()));
   }
 
   @Override

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import reactor.core.publisher.Flux;
@@ -47,40 +48,18 @@ final class LatencyStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return delayed(store.acquire(keys, token, metadata, ttl, fenced))
-        .doFirst(attempts::incrementAndGet);
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return delayed(store.acquire(request)).doFirst(attempts::incrementAndGet);
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return delayed(store.acquire(keys, token, metadata, ttl, fenced, turn))
-        .doFirst(attempts::incrementAndGet);
+  public Mono<Transfer> transfer(String from, AcquireRequest request) {
+    return delayed(store.transfer(from, request));
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return delayed(store.transfer(keys, from, to, metadata, ttl, fenced));
-  }
-
-  @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      Turn next) {
-    return delayed(store.transfer(keys, from, to, metadata, ttl, fenced, next));
-  }
-
-  @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return delayed(store.release(keys, token, keepFor));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return delayed(store.release(request));
   }
 
   @Override
@@ -89,7 +68,9 @@ final class LatencyStore extends DelegatingLockStore {
   }
 
   @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
-    return store.wakeUps(keys).flatMap(woken -> Mono.just(woken).delayElement(latency, time));
+  public Flux<LockKeys> wakeUps(LockKeys keys, String token) {
+    return store
+        .wakeUps(keys, token)
+        .flatMap(woken -> Mono.just(woken).delayElement(latency, time));
   }
 }

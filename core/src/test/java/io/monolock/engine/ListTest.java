@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.LockStoreException;
 import io.monolock.LockerClosedException;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockStore;

@@ -8,10 +8,10 @@ import static org.awaitility.Awaitility.await;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
-import io.monolock.store.LockKeys;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.time.Duration;
@@ -80,10 +80,9 @@ class LockerOverloadsTest {
       ReactiveLocker.builder(
               new DelegatingLockStore(InMemoryLockStore.create()) {
                 @Override
-                public Mono<Grant> acquire(
-                    LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-                  keys.asSet().forEach(key -> requestedTtls.put(key, ttl));
-                  return super.acquire(keys, token, metadata, ttl, fenced);
+                public Mono<Grant> acquire(AcquireRequest request) {
+                  request.keys().asSet().forEach(key -> requestedTtls.put(key, request.ttl()));
+                  return super.acquire(request);
                 }
               })
           .defaults(LockOptions.of(DEFAULT))

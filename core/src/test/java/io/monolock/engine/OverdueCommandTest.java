@@ -8,11 +8,11 @@ import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.StoreOperation;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
@@ -110,8 +110,7 @@ class OverdueCommandTest {
     LockStore silent =
         new DelegatingLockStore(InMemoryLockStore.create()) {
           @Override
-          public Mono<Grant> acquire(
-              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+          public Mono<Grant> acquire(AcquireRequest request) {
             return reply.asMono();
           }
 

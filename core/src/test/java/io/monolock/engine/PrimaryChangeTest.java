@@ -10,6 +10,7 @@ import io.monolock.LockOptions;
 import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.List;
@@ -49,7 +50,9 @@ class PrimaryChangeTest {
   void unreplicatedTtlIsRestoredWithoutMovingDeadline() {
     Lock lock = env.get(env.locker.acquire("a", OPTIONS));
     env.advanceTime(Duration.ofSeconds(10));
-    env.get(env.memory.release(LockKeys.of("a"), lock.token(), Duration.ofSeconds(1)));
+    env.get(
+        env.memory.release(
+            new ReleaseRequest(LockKeys.of("a"), lock.token(), Duration.ofSeconds(1))));
     Duration remaining = lock.remaining();
 
     failOver();
@@ -90,7 +93,7 @@ class PrimaryChangeTest {
     HeldBack reply = HeldBack.reply();
     env.store.next(EXTEND, reply);
     env.run(lock.extend(Duration.ofHours(1)));
-    env.get(env.memory.release(LockKeys.of("a"), lock.token(), TTL));
+    env.get(env.memory.release(new ReleaseRequest(LockKeys.of("a"), lock.token(), TTL)));
     failOver();
 
     reply.letThrough();

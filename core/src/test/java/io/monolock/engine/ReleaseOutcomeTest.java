@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
-import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
@@ -79,12 +79,11 @@ class ReleaseOutcomeTest {
     }
 
     @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+    public Mono<Grant> acquire(AcquireRequest request) {
       return Mono.defer(
           () ->
               reason == null
-                  ? store.acquire(keys, token, metadata, ttl, fenced)
+                  ? store.acquire(request)
                   : Mono.error(new StoreFailure(reason, true, reason + " by test", null)));
     }
   }

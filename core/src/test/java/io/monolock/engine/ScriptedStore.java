@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
+import io.monolock.store.StoreEvent;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.EnumMap;
@@ -50,7 +53,7 @@ public final class ScriptedStore extends DelegatingLockStore {
   private final Map<StoreOperation, CallOutcome> always;
   private final List<StoreOperation> calls;
   private final Sinks.Many<LockKeys> wakeUps = Sinks.many().multicast().directBestEffort();
-  private final Sinks.Many<String> primaryChanges = Sinks.many().multicast().directBestEffort();
+  private final Sinks.Many<StoreEvent> primaryChanges = Sinks.many().multicast().directBestEffort();
   private int wakeUpSubscribers; // guarded by this
   private final List<Duration> overdue = new CopyOnWriteArrayList<>();
   private final List<String> tokens;
@@ -254,17 +257,9 @@ public final class ScriptedStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return scripted(StoreOperation.ACQUIRE, store.acquire(keys, token, metadata, ttl, fenced))
-        .doOnSubscribe(subscription -> tokens.add(token));
-  }
-
-  @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return scripted(StoreOperation.ACQUIRE, store.acquire(keys, token, metadata, ttl, fenced, turn))
-        .doOnSubscribe(subscription -> tokens.add(token));
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return scripted(StoreOperation.ACQUIRE, store.acquire(request))
+        .doOnSubscribe(subscription -> tokens.add(request.token()));
   }
 
   @Override
@@ -273,36 +268,22 @@ public final class ScriptedStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return scripted(StoreOperation.EXTEND, store.extend(keys, token, ttl));
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return scripted(StoreOperation.EXTEND, store.extend(request));
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return scripted(StoreOperation.RELEASE, store.release(keys, token, keepFor));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return scripted(StoreOperation.RELEASE, store.release(request));
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return scripted(StoreOperation.TRANSFER, store.transfer(keys, from, to, metadata, ttl, fenced));
+  public Mono<Transfer> transfer(String from, AcquireRequest request) {
+    return scripted(StoreOperation.TRANSFER, store.transfer(from, request));
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      Turn next) {
-    return scripted(
-        StoreOperation.TRANSFER, store.transfer(keys, from, to, metadata, ttl, fenced, next));
-  }
-
-  @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
+  public Flux<LockKeys> wakeUps(LockKeys keys, String token) {
     return wakeUps
         .asFlux()
         .filter(keys::equals)
@@ -311,13 +292,13 @@ public final class ScriptedStore extends DelegatingLockStore {
   }
 
   @Override
-  public Flux<String> primaryChanges() {
+  public Flux<StoreEvent> events() {
     return primaryChanges.asFlux();
   }
 
   /** Signals a failover. */
   public void changePrimary() {
-    primaryChanges.tryEmitNext("replica:6379");
+    primaryChanges.tryEmitNext(new StoreEvent.PrimaryChanged("replica:6379"));
   }
 
   private synchronized void addWakeUpSubscribers(int delta) {

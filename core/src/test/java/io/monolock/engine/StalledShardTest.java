@@ -6,11 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime;
 import io.monolock.store.LockKeys;
-import io.monolock.store.Turn;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,20 +59,13 @@ class StalledShardTest extends InVirtualTime {
     }
 
     @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-      return send(keys, store.acquire(keys, token, metadata, ttl, fenced));
+    public Mono<Grant> acquire(AcquireRequest request) {
+      return send(request.keys(), store.acquire(request));
     }
 
     @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-      return send(keys, store.acquire(keys, token, metadata, ttl, fenced, turn));
-    }
-
-    @Override
-    public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-      return send(keys, store.release(keys, token, keepFor));
+    public Mono<Boolean> release(ReleaseRequest request) {
+      return send(request.keys(), store.release(request));
     }
   }
 

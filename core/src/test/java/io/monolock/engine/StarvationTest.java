@@ -8,10 +8,10 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.HeldBack;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -165,10 +165,9 @@ class StarvationTest {
     LockStore counted =
         new DelegatingLockStore(env.memory) { // keeps the in-memory store's wake-ups
           @Override
-          public Mono<Grant> acquire(
-              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+          public Mono<Grant> acquire(AcquireRequest request) {
             attempts.incrementAndGet();
-            return super.acquire(keys, token, metadata, ttl, fenced);
+            return super.acquire(request);
           }
         };
     ReactiveLocker locker =

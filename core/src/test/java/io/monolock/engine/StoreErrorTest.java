@@ -18,7 +18,7 @@ import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime;
 import io.monolock.store.InVirtualTime.SignalProbe;
@@ -62,7 +62,7 @@ class StoreErrorTest {
     LockStore store =
         new DelegatingLockStore(env.memory) {
           @Override
-          public Flux<LockKeys> wakeUps(LockKeys keys) {
+          public Flux<LockKeys> wakeUps(LockKeys keys, String token) {
             subscriptions.add(Sinks.many().multicast().directBestEffort());
             return subscriptions.get(subscriptions.size() - 1).asFlux();
           }
@@ -89,7 +89,7 @@ class StoreErrorTest {
     LockStore store =
         new DelegatingLockStore(env.memory) {
           @Override
-          public Flux<LockKeys> wakeUps(LockKeys keys) {
+          public Flux<LockKeys> wakeUps(LockKeys keys, String token) {
             return Flux.from(InVirtualTime.neverAndThrowOnCancel());
           }
         };

@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -177,7 +178,10 @@ class WaitingUnderLoadTest {
     LockStore fair = env.memory.in(new Mode(1, true));
     for (int i = 0; i < crashed; i++) {
       Turn turn = new Turn(ofSeconds(1), false);
-      env.get(fair.acquire(LockKeys.of("a"), "%022d".formatted(i), "", OPTIONS.ttl(), false, turn));
+      env.get(
+          fair.acquire(
+              new AcquireRequest(LockKeys.of("a"), "%022d".formatted(i), "", OPTIONS.ttl(), false)
+                  .withTurn(turn)));
     }
     SignalProbe<Lock> waiter = env.run(locker.acquire("a", OPTIONS));
     env.advanceTime(ofMillis(20));
@@ -197,7 +201,10 @@ class WaitingUnderLoadTest {
     env.advanceTime(ofMillis(10));
     Turn turn = new Turn(Duration.ZERO, false);
     LockStore fair = env.memory.in(new Mode(1, true));
-    env.get(fair.acquire(LockKeys.of("a"), "x".repeat(22), "", OPTIONS.ttl(), false, turn));
+    env.get(
+        fair.acquire(
+            new AcquireRequest(LockKeys.of("a"), "x".repeat(22), "", OPTIONS.ttl(), false)
+                .withTurn(turn)));
     env.advanceTime(ofMillis(200));
 
     SignalProbe<Lock> waiter =

@@ -8,7 +8,7 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.InVirtualTime;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;

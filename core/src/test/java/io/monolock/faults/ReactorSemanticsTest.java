@@ -9,10 +9,13 @@ import io.monolock.LockLostException;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.test.CommandRecorder;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -224,19 +227,18 @@ class ReactorSemanticsTest extends LockerBehindProxy {
     }
 
     @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-      return recorded("acquire", keys, store.acquire(keys, token, metadata, ttl, fenced));
+    public Mono<Grant> acquire(AcquireRequest request) {
+      return recorded("acquire", request.keys(), store.acquire(request));
     }
 
     @Override
-    public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-      return recorded("extend", keys, store.extend(keys, token, ttl));
+    public Mono<Boolean> extend(ExtendRequest request) {
+      return recorded("extend", request.keys(), store.extend(request));
     }
 
     @Override
-    public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-      return recorded("release", keys, store.release(keys, token, keepFor));
+    public Mono<Boolean> release(ReleaseRequest request) {
+      return recorded("release", request.keys(), store.release(request));
     }
 
     @Override

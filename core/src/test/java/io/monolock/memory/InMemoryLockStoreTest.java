@@ -3,15 +3,18 @@ package io.monolock.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.AllStoreContracts;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.QuorumMemberContract;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Turn;
-import io.monolock.store.WaiterToken;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +24,7 @@ import org.junit.jupiter.api.Test;
 import reactor.core.Disposable;
 import reactor.test.scheduler.VirtualTimeScheduler;
 
-class InMemoryLockStoreTest implements AllStoreContracts {
+class InMemoryLockStoreTest implements AllStoreContracts, QuorumMemberContract {
 
   private final InMemoryLockStore store = InMemoryLockStore.create();
 
@@ -34,24 +37,25 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   void expiryFollowsInjectedClock() {
     VirtualTimeScheduler clock = VirtualTimeScheduler.create();
     LockStore virtual = InMemoryLockStore.create(clock);
-    virtual.acquire(A, ALICE, "", LONG, false).block();
+    virtual.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).block();
 
     clock.advanceTimeBy(LONG.minusNanos(1));
     assertThat(virtual.remaining(A, ALICE).block()).isEqualTo(Duration.ofNanos(1));
-    assertThat(virtual.acquire(A, BOB, "", LONG, false).block())
+    assertThat(virtual.acquire(new AcquireRequest(A, BOB, "", LONG, false)).block())
         .isEqualTo(new Busy(Optional.of(Duration.ofNanos(1))));
 
     clock.advanceTimeBy(Duration.ofNanos(1));
     assertThat(virtual.remaining(A, ALICE).block()).isZero();
-    assertThat(virtual.acquire(A, BOB, "", LONG, false).block()).isInstanceOf(Granted.class);
+    assertThat(virtual.acquire(new AcquireRequest(A, BOB, "", LONG, false)).block())
+        .isInstanceOf(Granted.class);
   }
 
   @Test
   void fencingTokenIncreasesWhileClockIsStopped() {
     LockStore virtual = InMemoryLockStore.create(VirtualTimeScheduler.create());
-    Granted first = (Granted) virtual.acquire(A, ALICE, "", LONG, true).block();
-    virtual.release(A, ALICE, Duration.ZERO).block();
-    Granted second = (Granted) virtual.acquire(A, BOB, "", LONG, true).block();
+    Granted first = (Granted) virtual.acquire(new AcquireRequest(A, ALICE, "", LONG, true)).block();
+    virtual.release(new ReleaseRequest(A, ALICE, Duration.ZERO)).block();
+    Granted second = (Granted) virtual.acquire(new AcquireRequest(A, BOB, "", LONG, true)).block();
     assertThat(second.fencingToken().orElseThrow())
         .isGreaterThan(first.fencingToken().orElseThrow());
   }
@@ -62,7 +66,10 @@ class InMemoryLockStoreTest implements AllStoreContracts {
     VirtualTimeScheduler clock = VirtualTimeScheduler.create();
     InMemoryLockStore virtual = InMemoryLockStore.create(clock);
     for (int i = 0; i < 1_000_000; i++) {
-      virtual.acquire(LockKeys.of("key" + i), ALICE, "", Duration.ofMillis(100), false).block();
+      virtual
+          .acquire(
+              new AcquireRequest(LockKeys.of("key" + i), ALICE, "", Duration.ofMillis(100), false))
+          .block();
       clock.advanceTimeBy(Duration.ofMillis(1));
     }
     assertThat(virtual.size()).isLessThan(3_000);
@@ -70,16 +77,17 @@ class InMemoryLockStoreTest implements AllStoreContracts {
 
   @Test
   void releasedKeysAreDroppedImmediately() {
-    store.acquire(AB, ALICE, "", LONG, true).block();
-    store.release(AB, ALICE, Duration.ZERO).block();
+    store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true)).block();
+    store.release(new ReleaseRequest(AB, ALICE, Duration.ZERO)).block();
     assertThat(store.size()).isZero();
   }
 
   @Test
   void storesAreIndependent() {
-    store.acquire(A, ALICE, "", LONG, false).block();
+    store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).block();
     LockStore other = InMemoryLockStore.create();
-    assertThat(other.acquire(A, BOB, "", LONG, false).block()).isInstanceOf(Granted.class);
+    assertThat(other.acquire(new AcquireRequest(A, BOB, "", LONG, false)).block())
+        .isInstanceOf(Granted.class);
   }
 
   private final VirtualTimeScheduler clock = VirtualTimeScheduler.create();
@@ -89,7 +97,7 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   private List<LockKeys> wakeUpsFor(LockKeys... waiting) {
     List<LockKeys> wakeUps = new ArrayList<>();
     for (LockKeys keys : waiting) {
-      virtual.wakeUps(keys).subscribe(wakeUps::add);
+      virtual.wakeUps(keys, null).subscribe(wakeUps::add);
     }
     assertThat(wakeUps).containsExactly(waiting); // the initial wake-up covers earlier changes
     wakeUps.clear();
@@ -98,30 +106,30 @@ class InMemoryLockStoreTest implements AllStoreContracts {
 
   @Test
   void releaseWakesEveryKeySetContainingKey() {
-    virtual.acquire(A, ALICE, "", LONG, false).block();
+    virtual.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).block();
     List<LockKeys> wakeUps = wakeUpsFor(A, AB, B);
 
-    virtual.release(A, BOB, Duration.ZERO).block();
-    virtual.extend(A, ALICE, LONGER).block();
+    virtual.release(new ReleaseRequest(A, BOB, Duration.ZERO)).block();
+    virtual.extend(new ExtendRequest(A, ALICE, LONGER)).block();
     assertThat(wakeUps).isEmpty();
-    virtual.release(A, ALICE, Duration.ZERO).block();
+    virtual.release(new ReleaseRequest(A, ALICE, Duration.ZERO)).block();
 
     assertThat(wakeUps).containsExactly(A, AB);
   }
 
   @Test
   void multiKeyReleaseWakesOnce() {
-    virtual.acquire(AB, ALICE, "", LONG, false).block();
+    virtual.acquire(new AcquireRequest(AB, ALICE, "", LONG, false)).block();
     List<LockKeys> wakeUps = wakeUpsFor(AB);
 
-    virtual.release(AB, ALICE, Duration.ZERO).block();
+    virtual.release(new ReleaseRequest(AB, ALICE, Duration.ZERO)).block();
 
     assertThat(wakeUps).containsExactly(AB);
   }
 
   @Test
   void forceReleaseWakesWaiter() {
-    virtual.acquire(A, ALICE, "", LONG, false).block();
+    virtual.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).block();
     List<LockKeys> wakeUps = wakeUpsFor(A);
 
     virtual.forceRelease(A.asList().get(0)).block();
@@ -131,10 +139,10 @@ class InMemoryLockStoreTest implements AllStoreContracts {
 
   @Test
   void expiryOfExtendedKeyWakesWaiter() {
-    virtual.acquire(A, ALICE, "", LONG, false).block();
+    virtual.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).block();
     List<LockKeys> wakeUps = wakeUpsFor(A);
     clock.advanceTimeBy(LONG.dividedBy(2));
-    virtual.extend(A, ALICE, LONG).block();
+    virtual.extend(new ExtendRequest(A, ALICE, LONG)).block();
 
     clock.advanceTimeBy(LONG.minusMillis(1));
     assertThat(wakeUps).isEmpty();
@@ -146,8 +154,8 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   @Test
   void expiryOfKeyAcquiredAfterSubscriptionWakesWaiter() {
     List<LockKeys> wakeUps = wakeUpsFor(A);
-    virtual.acquire(A, ALICE, "", LONGER, false).block();
-    virtual.release(A, ALICE, LONG).block();
+    virtual.acquire(new AcquireRequest(A, ALICE, "", LONGER, false)).block();
+    virtual.release(new ReleaseRequest(A, ALICE, LONG)).block();
 
     clock.advanceTimeBy(LONG);
 
@@ -156,10 +164,10 @@ class InMemoryLockStoreTest implements AllStoreContracts {
 
   @Test
   void transferWakesNoWaiter() {
-    virtual.acquire(AB, ALICE, "", LONG, false).block();
+    virtual.acquire(new AcquireRequest(AB, ALICE, "", LONG, false)).block();
     List<LockKeys> wakeUps = wakeUpsFor(A, AB);
 
-    virtual.transfer(AB, ALICE, BOB, "", LONG, false).block();
+    virtual.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, false)).block();
 
     assertThat(wakeUps).isEmpty();
   }
@@ -167,13 +175,17 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   @Test
   void movingEntryBackWakesWaiterThatItBlocked() {
     LockStore fair = virtual.in(new Mode(1, true));
-    virtual.acquire(B, CAROL, "", LONG, false).block();
-    fair.acquire(AB, ALICE, "", LONG, false, new Turn(LONGER, false)).block();
+    virtual.acquire(new AcquireRequest(B, CAROL, "", LONG, false)).block();
+    fair.acquire(new AcquireRequest(AB, ALICE, "", LONG, false).withTurn(new Turn(LONGER, false)))
+        .block();
     List<LockKeys> wakeUps = wakeUpsFor(A);
 
-    fair.acquire(A, BOB, "", LONG, false, new Turn(LONG, false)).block();
+    fair.acquire(new AcquireRequest(A, BOB, "", LONG, false).withTurn(new Turn(LONG, false)))
+        .block();
     assertThat(wakeUps).isEmpty();
-    fair.acquire(AB, ALICE, "", LONG, false, new Turn(Duration.ZERO, false)).block();
+    fair.acquire(
+            new AcquireRequest(AB, ALICE, "", LONG, false).withTurn(new Turn(Duration.ZERO, false)))
+        .block();
 
     assertThat(wakeUps).containsExactly(A);
   }
@@ -181,20 +193,21 @@ class InMemoryLockStoreTest implements AllStoreContracts {
   @Test
   void releaseWakesOnlyPermitWaitersThatFit() {
     LockStore permits = virtual.in(new Mode(3, false));
-    virtual.acquire(A, CAROL, "", LONG, false).block();
+    virtual.acquire(new AcquireRequest(A, CAROL, "", LONG, false)).block();
     List<Integer> woken = new ArrayList<>();
     for (int i = 0; i < 6; i++) {
       int number = i;
       String token = "%022d".formatted(i);
-      virtual
-          .wakeUps(A)
-          .contextWrite(WaiterToken.context(token))
-          .subscribe(keys -> woken.add(number));
-      permits.acquire(A, token, "", LONG, false, new Turn(LONG.minusSeconds(i), false)).block();
+      virtual.wakeUps(A, token).subscribe(keys -> woken.add(number));
+      permits
+          .acquire(
+              new AcquireRequest(A, token, "", LONG, false)
+                  .withTurn(new Turn(LONG.minusSeconds(i), false)))
+          .block();
     }
     woken.clear();
 
-    virtual.release(A, CAROL, Duration.ZERO).block();
+    virtual.release(new ReleaseRequest(A, CAROL, Duration.ZERO)).block();
     assertThat(woken).containsExactly(0, 1, 2);
     woken.clear();
     permits.leave(A, "%022d".formatted(1)).block();
@@ -203,23 +216,23 @@ class InMemoryLockStoreTest implements AllStoreContracts {
 
   @Test
   void waiterCanAcquireFromWithinWakeUp() {
-    virtual.acquire(A, ALICE, "", LONG, false).block();
+    virtual.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).block();
     List<Grant> grants = new ArrayList<>();
     virtual
-        .wakeUps(A)
-        .flatMap(keys -> virtual.acquire(keys, BOB, "", LONG, false))
+        .wakeUps(A, null)
+        .flatMap(keys -> virtual.acquire(new AcquireRequest(keys, BOB, "", LONG, false)))
         .subscribe(grants::add);
 
-    assertThat(virtual.release(A, ALICE, Duration.ZERO).block()).isTrue();
+    assertThat(virtual.release(new ReleaseRequest(A, ALICE, Duration.ZERO)).block()).isTrue();
 
     assertThat(grants).last().isInstanceOf(Granted.class);
   }
 
   @Test
   void cancelledWakeUpSubscriptionsLeaveNoState() {
-    virtual.acquire(AB, ALICE, "", LONG, false).block();
-    Disposable one = virtual.wakeUps(AB).subscribe();
-    Disposable other = virtual.wakeUps(A).subscribe();
+    virtual.acquire(new AcquireRequest(AB, ALICE, "", LONG, false)).block();
+    Disposable one = virtual.wakeUps(AB, null).subscribe();
+    Disposable other = virtual.wakeUps(A, null).subscribe();
     assertThat(virtual.awaitedKeys()).isEqualTo(2);
     one.dispose();
     assertThat(virtual.awaitedKeys()).isEqualTo(1);
@@ -233,18 +246,20 @@ class InMemoryLockStoreTest implements AllStoreContracts {
     List<Integer> woken = new ArrayList<>();
     IntFunction<String> token = i -> "%022d".formatted(i);
     IntFunction<Grant> attempt =
-        i -> fair.acquire(A, token.apply(i), "", LONG, false, new Turn(LONG, true)).block();
+        i ->
+            fair.acquire(
+                    new AcquireRequest(A, token.apply(i), "", LONG, false)
+                        .withTurn(new Turn(LONG, true)))
+                .block();
     for (int i = 0; i < 200; i++) {
       int waiter = i;
-      fair.wakeUps(A)
-          .contextWrite(WaiterToken.context(token.apply(i)))
-          .subscribe(keys -> woken.add(waiter));
+      fair.wakeUps(A, token.apply(i)).subscribe(keys -> woken.add(waiter));
       assertThat(attempt.apply(i) instanceof Grant.Granted).isEqualTo(i == 0);
     }
 
     for (int i = 1; i < 200; i++) {
       woken.clear();
-      fair.release(A, token.apply(i - 1), Duration.ZERO).block();
+      fair.release(new ReleaseRequest(A, token.apply(i - 1), Duration.ZERO)).block();
       assertThat(woken).contains(i).doesNotContain(i + 10);
       assertThat(attempt.apply(i)).isInstanceOf(Grant.Granted.class);
     }

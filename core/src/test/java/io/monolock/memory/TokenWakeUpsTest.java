@@ -3,10 +3,11 @@ package io.monolock.memory;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime;
 import io.monolock.store.LockKeys;
-import io.monolock.store.WaiterToken;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
@@ -18,19 +19,19 @@ class TokenWakeUpsTest extends InVirtualTime {
   private static final String WAITER = "w".repeat(22);
 
   private Grant attempt(String token) {
-    return run(memory.acquire(A, token, "", Duration.ofMinutes(1), false)).value();
+    return run(memory.acquire(new AcquireRequest(A, token, "", Duration.ofMinutes(1), false)))
+        .value();
   }
 
   private void releaseAndLockAgain() {
-    assertThat(run(memory.release(A, HOLDER, Duration.ZERO)).value()).isTrue();
+    assertThat(run(memory.release(new ReleaseRequest(A, HOLDER, Duration.ZERO))).value()).isTrue();
     assertThat(attempt(HOLDER)).isInstanceOf(Grant.Granted.class);
   }
 
   @Test
   void waiterWithATokenIsWokenOncePerAttempt() {
     assertThat(attempt(HOLDER)).isInstanceOf(Grant.Granted.class);
-    SignalProbe<LockKeys> wakeUps =
-        run(memory.wakeUps(A).contextWrite(WaiterToken.context(WAITER)));
+    SignalProbe<LockKeys> wakeUps = run(memory.wakeUps(A, WAITER));
     wakeUps.values.clear();
 
     releaseAndLockAgain();

@@ -10,11 +10,13 @@ import static org.awaitility.Awaitility.await;
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.support.SharedTimer;
-import io.monolock.store.Extension;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Turn;
@@ -93,11 +95,16 @@ class BatchingTest extends RedisStoreTestBase {
     assertThat(
             callConcurrently(
                 store,
-                i -> readers.acquire(A, token(i), "reader " + i, LONG.multipliedBy(1 + i), false)))
+                i ->
+                    readers.acquire(
+                        new AcquireRequest(
+                            A, token(i), "reader " + i, LONG.multipliedBy(1 + i), false))))
         .containsOnly(new Granted(true, OptionalLong.empty()));
     assertThat(server.commandAsString("HGET", "lock:a:about", token(7))).isEqualTo("reader 7");
     List<Object> released =
-        callConcurrently(store, i -> readers.release(A, i == 7 ? BOB : token(i), Duration.ZERO));
+        callConcurrently(
+            store,
+            i -> readers.release(new ReleaseRequest(A, i == 7 ? BOB : token(i), Duration.ZERO)));
 
     assertThat(calls(server, "evalsha") - before).isEqualTo(6);
     assertThat(released.remove(7)).isEqualTo(false);
@@ -109,21 +116,19 @@ class BatchingTest extends RedisStoreTestBase {
   @Test
   void batchDoesNotOvertakeAQueuedWriter() {
     LockStore readers = READER.of(store);
-    callConcurrently(store, i -> readers.acquire(B, token(i), "", LONG, false));
+    callConcurrently(store, i -> readers.acquire(new AcquireRequest(B, token(i), "", LONG, false)));
     READER.acquire(store, A, ALICE);
-    result(FAIR.of(store).acquire(A, BOB, "", LONG, false, new Turn(HOUR, false)));
+    result(
+        FAIR.of(store)
+            .acquire(new AcquireRequest(A, BOB, "", LONG, false).withTurn(new Turn(HOUR, false))));
 
     List<Object> grants =
         callConcurrently(
             store,
             i ->
                 readers.acquire(
-                    A,
-                    token(i),
-                    "",
-                    LONG,
-                    false,
-                    new Turn(i == 7 ? LONG : HOUR.plus(HOUR), false)));
+                    new AcquireRequest(A, token(i), "", LONG, false)
+                        .withTurn(new Turn(i == 7 ? LONG : HOUR.plus(HOUR), false))));
 
     assertThat(grants.remove(7)).isInstanceOf(Busy.class);
     assertThat(grants).hasOnlyElementsOfType(Granted.class);
@@ -133,13 +138,15 @@ class BatchingTest extends RedisStoreTestBase {
   @ParameterizedTest
   @EnumSource(names = {"PLAIN", "READER"})
   void failingExtensionDoesNotAffectItsBatch(LockType type) {
-    callConcurrently(store, i -> type.of(store).acquire(key(i), token(i), "", LONG, false));
+    callConcurrently(
+        store, i -> type.of(store).acquire(new AcquireRequest(key(i), token(i), "", LONG, false)));
     server.command("DEL", "lock:7", "lock:8");
     server.command("RPUSH", "lock:8", "element");
     long before = calls(server, "evalsha");
 
     List<Object> extended =
-        callConcurrently(store, i -> type.of(store).extend(key(i), token(i), HOUR));
+        callConcurrently(
+            store, i -> type.of(store).extend(new ExtendRequest(key(i), token(i), HOUR)));
 
     assertThat(calls(server, "evalsha") - before).isEqualTo(5);
     assertThat(extended.remove(8)).isEqualTo(Reason.MISUSE);
@@ -151,7 +158,8 @@ class BatchingTest extends RedisStoreTestBase {
   @ParameterizedTest
   @EnumSource(names = {"PLAIN", "FAIR", "READER"})
   void extendAllSendsFullBatchesAndConfirmsEachFailure(LockType type) {
-    callConcurrently(store, i -> type.of(store).acquire(key(i), token(i), "", LONG, false));
+    callConcurrently(
+        store, i -> type.of(store).acquire(new AcquireRequest(key(i), token(i), "", LONG, false)));
     server.command("DEL", "lock:7", "lock:8");
     server.command("RPUSH", "lock:8", "element");
     long before = calls(server, "evalsha");
@@ -167,8 +175,9 @@ class BatchingTest extends RedisStoreTestBase {
 
   @Test
   void smallCallsOfExtendAllShareScripts() {
-    callConcurrently(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
-    callConcurrently(store, i -> store.acquire(key(CALLS + i), ALICE, "", LONG, false));
+    callConcurrently(store, i -> store.acquire(new AcquireRequest(key(i), ALICE, "", LONG, false)));
+    callConcurrently(
+        store, i -> store.acquire(new AcquireRequest(key(CALLS + i), ALICE, "", LONG, false)));
     long before = calls(server, "evalsha");
 
     List<Object> extended =
@@ -178,9 +187,9 @@ class BatchingTest extends RedisStoreTestBase {
                 store
                     .extendAll(
                         List.of(
-                            new Extension(key(i), ALICE, HOUR, Context.empty()),
-                            new Extension(key(CALLS + i), ALICE, HOUR, Context.empty())))
-                    .all(Extension.Result::extended));
+                            new ExtendRequest(key(i), ALICE, HOUR, Context.empty()),
+                            new ExtendRequest(key(CALLS + i), ALICE, HOUR, Context.empty())))
+                    .all(ExtendRequest.Result::extended));
 
     assertThat(extended).containsOnly(true);
     assertThat(calls(server, "evalsha") - before).isLessThan(CALLS / 4);
@@ -188,13 +197,13 @@ class BatchingTest extends RedisStoreTestBase {
 
   /** Returns results or failure reasons, in the order of the keys. */
   private static List<Object> extendAll(LockStore view, IntFunction<String> token) {
-    List<Extension> all =
+    List<ExtendRequest> all =
         IntStream.range(0, CALLS)
-            .mapToObj(i -> new Extension(key(i), token.apply(i), HOUR, Context.empty()))
+            .mapToObj(i -> new ExtendRequest(key(i), token.apply(i), HOUR, Context.empty()))
             .toList();
     return result(
         view.extendAll(all)
-            .sort(Comparator.comparingInt(Extension.Result::index))
+            .sort(Comparator.comparingInt(ExtendRequest.Result::index))
             .<Object>map(
                 outcome ->
                     outcome.failure() instanceof StoreFailure e ? e.reason() : outcome.extended())
@@ -205,7 +214,7 @@ class BatchingTest extends RedisStoreTestBase {
   @CsvSource({"true, false", "false, false", "true, true", "false, true"})
   void extensionsSucceedBehindAProxyThatRejectsOrMisroutesBatches(
       boolean rejects, boolean inOneCall) {
-    callConcurrently(store, i -> store.acquire(key(i), ALICE, "", LONG, false));
+    callConcurrently(store, i -> store.acquire(new AcquireRequest(key(i), ALICE, "", LONG, false)));
     AtomicInteger batches = new AtomicInteger();
     CommandProxy.Rule rule =
         command -> {
@@ -227,7 +236,8 @@ class BatchingTest extends RedisStoreTestBase {
         assertThat(
                 inOneCall
                     ? extendAll(proxied, i -> ALICE)
-                    : callConcurrently(proxied, i -> proxied.extend(key(i), ALICE, HOUR)))
+                    : callConcurrently(
+                        proxied, i -> proxied.extend(new ExtendRequest(key(i), ALICE, HOUR))))
             .containsOnly(true);
         if (round == 0) {
           // Within one call, the reply to the first batch may arrive before the second is sent.
@@ -243,7 +253,11 @@ class BatchingTest extends RedisStoreTestBase {
   void tokenThatOccursTwiceInABatchIsFreshOnlyOnce() {
     List<Object> grants =
         callConcurrently(
-            store, i -> READER.of(store).acquire(A, i == 0 ? BOB : ALICE, "", LONG, false));
+            store,
+            i ->
+                READER
+                    .of(store)
+                    .acquire(new AcquireRequest(A, i == 0 ? BOB : ALICE, "", LONG, false)));
 
     assertThat(grants).filteredOn(grant -> ((Granted) grant).fresh()).hasSize(2);
   }
@@ -252,7 +266,9 @@ class BatchingTest extends RedisStoreTestBase {
   void batchesContinueAfterLostConnection() {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore behindProxy = RedisLockStore.create(client, RedisURI.create(proxy.uri()));
-      callConcurrently(behindProxy, i -> behindProxy.acquire(key(i), token(i), "", LONG, false));
+      callConcurrently(
+          behindProxy,
+          i -> behindProxy.acquire(new AcquireRequest(key(i), token(i), "", LONG, false)));
       assertThat(extendAll(behindProxy, LockType::token)).containsOnly(true);
       HeldReplies replies = proxy.holdReplies();
       var lost =

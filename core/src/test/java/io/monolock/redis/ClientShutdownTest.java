@@ -15,9 +15,9 @@ import io.lettuce.core.resource.NettyCustomizer;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisCluster;
@@ -183,7 +183,7 @@ class ClientShutdownTest {
   private static LockStore withoutReleases(RedisClient client) {
     return new DelegatingLockStore(RedisLockStore.create(client)) {
       @Override
-      public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+      public Mono<Boolean> release(ReleaseRequest request) {
         return Mono.never();
       }
     };

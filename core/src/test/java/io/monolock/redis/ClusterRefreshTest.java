@@ -11,6 +11,7 @@ import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
@@ -36,7 +37,8 @@ class ClusterRefreshTest {
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
     return store.acquire(
-        LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false);
+        new AcquireRequest(
+            LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false));
   }
 
   @Test

@@ -7,8 +7,8 @@ import static org.awaitility.Awaitility.await;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisServer;
@@ -40,8 +40,8 @@ class ClusterRestartTest {
   private LockStore countingFailedChecks(LockStore redis) {
     return new DelegatingLockStore(redis) {
       @Override
-      public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-        return redis.extend(keys, token, ttl).doOnError(e -> failedChecks.incrementAndGet());
+      public Mono<Boolean> extend(ExtendRequest request) {
+        return redis.extend(request).doOnError(e -> failedChecks.incrementAndGet());
       }
     };
   }

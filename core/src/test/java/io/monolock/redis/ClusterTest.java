@@ -11,6 +11,7 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.support.HashSlots;
+import io.monolock.store.StoreEvent.PrimaryChanged;
 import io.monolock.store.StoreHealth;
 import io.monolock.test.DroppedSignals;
 import io.monolock.test.RedisCluster;
@@ -248,7 +249,13 @@ class ClusterTest extends ClusterTestBase {
     get(store.warmUp());
     ServerNode replica = replicaOfOwnerOf(KEY);
     String address = replica.host() + ":" + replica.port();
-    CompletableFuture<Boolean> announced = store.primaryChanges().hasElement(address).toFuture();
+    CompletableFuture<Boolean> announced =
+        store
+            .events()
+            .ofType(PrimaryChanged.class)
+            .map(PrimaryChanged::primary)
+            .hasElement(address)
+            .toFuture();
 
     cluster.failOver(replica);
     ReplicaPairTestBase.withRetries(store.inspect(KEY));

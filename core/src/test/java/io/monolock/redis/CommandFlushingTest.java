@@ -4,7 +4,10 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -118,8 +121,8 @@ class CommandFlushingTest extends RedisStoreTestBase {
     for (int i = 0; i < 200; i++) {
       Mono<Boolean> pair =
           store
-              .acquire(A, ALICE, "", LONG, false)
-              .flatMap(grant -> store.release(A, ALICE, Duration.ZERO));
+              .acquire(new AcquireRequest(A, ALICE, "", LONG, false))
+              .flatMap(grant -> store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
       assertThat(result(pair)).isTrue();
     }
   }
@@ -138,7 +141,7 @@ class CommandFlushingTest extends RedisStoreTestBase {
                   begun.countDown();
                   List<CompletableFuture<?>> calls = new ArrayList<>();
                   for (int j = 0; j < 50; j++) {
-                    calls.add(closing.extend(A, ALICE, LONG).toFuture());
+                    calls.add(closing.extend(new ExtendRequest(A, ALICE, LONG)).toFuture());
                   }
                   return calls;
                 }));
@@ -165,7 +168,8 @@ class CommandFlushingTest extends RedisStoreTestBase {
     int rounds = 20;
     for (int i = 0; i < rounds; i++) {
       Flux.fromArray(keys)
-          .flatMap(key -> store.acquire(key, ALICE, "", LONG, false), keys.length)
+          .flatMap(
+              key -> store.acquire(new AcquireRequest(key, ALICE, "", LONG, false)), keys.length)
           .subscribeOn(Schedulers.fromExecutor(connection::runOnEventLoop))
           .blockLast(TIMEOUT);
     }

@@ -8,6 +8,8 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
@@ -63,7 +65,10 @@ class ConnectionLossTest extends RedisStoreTestBase {
     server.pause();
     List<CompletableFuture<Grant>> calls = new ArrayList<>();
     for (int i = 0; i < count; i++) {
-      calls.add(store.acquire(LockKeys.of("lost" + i), ALICE, "", LONG, false).toFuture());
+      calls.add(
+          store
+              .acquire(new AcquireRequest(LockKeys.of("lost" + i), ALICE, "", LONG, false))
+              .toFuture());
     }
     return calls;
   }
@@ -81,7 +86,7 @@ class ConnectionLossTest extends RedisStoreTestBase {
   void unusedStoreOpensNoConnection() {
     long before = connectionsSoFar();
     RedisLockStore unused = storeOn(server);
-    unused.acquire(A, ALICE, "", LONG, false);
+    unused.acquire(new AcquireRequest(A, ALICE, "", LONG, false));
     unused.close().block(TIMEOUT);
     assertThat(connectionsSoFar()).isEqualTo(before);
   }
@@ -93,7 +98,7 @@ class ConnectionLossTest extends RedisStoreTestBase {
         .flatMap(
             i ->
                 store
-                    .acquire(LockKeys.of("key" + i), ALICE, "", LONG, false)
+                    .acquire(new AcquireRequest(LockKeys.of("key" + i), ALICE, "", LONG, false))
                     .subscribeOn(Schedulers.boundedElastic()),
             200)
         .blockLast(TIMEOUT);
@@ -103,7 +108,11 @@ class ConnectionLossTest extends RedisStoreTestBase {
 
   @Test
   void firstCallMayRunOnNonBlockingThread() {
-    assertThat(result(store.acquire(AB, ALICE, "", LONG, true).subscribeOn(Schedulers.parallel())))
+    assertThat(
+            result(
+                store
+                    .acquire(new AcquireRequest(AB, ALICE, "", LONG, true))
+                    .subscribeOn(Schedulers.parallel())))
         .isInstanceOf(Granted.class);
   }
 
@@ -120,7 +129,8 @@ class ConnectionLossTest extends RedisStoreTestBase {
             .retry(20)); // retried because a busy machine may miss the timeout
     acquire(shortTimeoutStore, A, ALICE);
     server.pause();
-    CompletableFuture<Boolean> call = shortTimeoutStore.extend(A, ALICE, LONG).toFuture();
+    CompletableFuture<Boolean> call =
+        shortTimeoutStore.extend(new ExtendRequest(A, ALICE, LONG)).toFuture();
     await().during(Duration.ofMillis(700)).until(() -> !call.isDone());
     server.resume();
     assertThat(call).succeedsWithin(TIMEOUT).isEqualTo(true);
@@ -129,8 +139,9 @@ class ConnectionLossTest extends RedisStoreTestBase {
   @Test
   void cancellingFirstCallDoesNotAffectOtherCalls() {
     server.pause();
-    Disposable first = store.acquire(A, ALICE, "", LONG, false).subscribe();
-    CompletableFuture<Grant> second = store.acquire(B, ALICE, "", LONG, false).toFuture();
+    Disposable first = store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).subscribe();
+    CompletableFuture<Grant> second =
+        store.acquire(new AcquireRequest(B, ALICE, "", LONG, false)).toFuture();
     first.dispose();
     server.resume();
     assertThat(second).succeedsWithin(TIMEOUT).isInstanceOf(Granted.class);
@@ -145,7 +156,7 @@ class ConnectionLossTest extends RedisStoreTestBase {
 
     server.restart();
     long before = connectionsSoFar();
-    assertThat(result(store.extend(A, ALICE, LONG))).isFalse();
+    assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isFalse();
     assertThat(server.commandAsLong("DBSIZE")).isZero();
     assertThat(connectionsSoFar()).isEqualTo(before + 1);
   }
@@ -193,7 +204,8 @@ class ConnectionLossTest extends RedisStoreTestBase {
   @Test
   void closeWhileConnectingLeavesNoConnection() {
     server.pause();
-    CompletableFuture<Grant> early = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> early =
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
     CompletableFuture<Void> closed = store.close().toFuture();
     server.resume();
     assertThat(closed).succeedsWithin(TIMEOUT);
@@ -211,7 +223,8 @@ class ConnectionLossTest extends RedisStoreTestBase {
   @Test
   void closeDoesNotWaitForConnectionThatNeverOpens() {
     server.pause();
-    CompletableFuture<Grant> early = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> early =
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
     store.close().block(TIMEOUT);
     assertThat(early).isCompletedExceptionally();
   }
@@ -233,7 +246,10 @@ class ConnectionLossTest extends RedisStoreTestBase {
     try {
       RedisLockStore onNamed = closedAfterTest(RedisLockStore.create(named));
       assertThat(
-              result(onNamed.acquire(A, ALICE, "", LONG, true).subscribeOn(Schedulers.parallel())))
+              result(
+                  onNamed
+                      .acquire(new AcquireRequest(A, ALICE, "", LONG, true))
+                      .subscribeOn(Schedulers.parallel())))
           .isInstanceOf(Granted.class);
       server.kill();
       server.restart();

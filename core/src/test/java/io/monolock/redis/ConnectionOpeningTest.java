@@ -16,8 +16,10 @@ import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.support.SharedTimer;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.ClientJvm;
@@ -75,8 +77,9 @@ class ConnectionOpeningTest {
         lockers.store(RedisLockStore.create(lockers.client(), RedisURI.create(server.uri())));
 
     CompletableFuture<Grant> grant =
-        store.acquire(keys, ALICE, "", Duration.ofMinutes(1), false).toFuture();
-    CompletableFuture<Boolean> released = store.release(keys, ALICE, Duration.ZERO).toFuture();
+        store.acquire(new AcquireRequest(keys, ALICE, "", Duration.ofMinutes(1), false)).toFuture();
+    CompletableFuture<Boolean> released =
+        store.release(new ReleaseRequest(keys, ALICE, Duration.ZERO)).toFuture();
 
     assertThat(grant).succeedsWithin(LIMIT).isInstanceOf(Grant.Granted.class);
     assertThat(released).as("release that was called second").succeedsWithin(LIMIT).isEqualTo(true);
@@ -91,8 +94,11 @@ class ConnectionOpeningTest {
     List<CompletableFuture<?>> replies = new ArrayList<>();
     for (int i = 0; i < 20; i++) {
       LockKeys keys = LockKeys.of("order:" + i);
-      replies.add(store.acquire(keys, ALICE, "", Duration.ofMinutes(1), false).toFuture());
-      replies.add(store.release(keys, ALICE, Duration.ZERO).toFuture());
+      replies.add(
+          store
+              .acquire(new AcquireRequest(keys, ALICE, "", Duration.ofMinutes(1), false))
+              .toFuture());
+      replies.add(store.release(new ReleaseRequest(keys, ALICE, Duration.ZERO)).toFuture());
     }
 
     for (int i = 0; i < replies.size(); i += 2) {
@@ -108,7 +114,10 @@ class ConnectionOpeningTest {
     RedisLockStore store =
         lockers.store(RedisLockStore.create(lockers.client(), RedisURI.create(proxy.uri())));
     CompletableFuture<Grant> grant =
-        store.acquire(LockKeys.of("order:2"), ALICE, "", Duration.ofMinutes(1), false).toFuture();
+        store
+            .acquire(
+                new AcquireRequest(LockKeys.of("order:2"), ALICE, "", Duration.ofMinutes(1), false))
+            .toFuture();
 
     await()
         .atMost(LIMIT)
@@ -182,7 +191,11 @@ class ConnectionOpeningTest {
     proxy.blackHole(false);
     store.overdue(Duration.ofMillis(1));
 
-    assertThat(get(store.acquire(LockKeys.of("order:7"), ALICE, "", Duration.ofMinutes(1), false)))
+    assertThat(
+            get(
+                store.acquire(
+                    new AcquireRequest(
+                        LockKeys.of("order:7"), ALICE, "", Duration.ofMinutes(1), false))))
         .isInstanceOf(Grant.Granted.class);
   }
 

@@ -13,6 +13,7 @@ import io.monolock.LockLostException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -396,13 +397,16 @@ class DefaultReplicationTest {
     get(store.warmUp());
     LockKeys keys = LockKeys.of("key");
     LockStore fair = store.in(new Mode(1, true));
-    get(fair.acquire(keys, TOKEN, "", HOUR, false));
+    get(fair.acquire(new AcquireRequest(keys, TOKEN, "", HOUR, false)));
     pair.replica().pause();
     locker.tryAcquire("other", OPTIONS).onErrorComplete().subscribe();
     await().atMost(LIMIT).until(() -> store.areReplicasLagging(keys));
 
     Transfer transfer =
-        get(fair.transfer(keys, TOKEN, NEXT, "", HOUR, false, new Turn(HOUR, false)));
+        get(
+            fair.transfer(
+                TOKEN,
+                new AcquireRequest(keys, NEXT, "", HOUR, false).withTurn(new Turn(HOUR, false))));
 
     assertThat(transfer.released()).isTrue();
     assertThat(pair.primary().commandAsString("GET", "key")).isEqualTo(NEXT);
@@ -420,10 +424,13 @@ class DefaultReplicationTest {
     ReplicaPair pair = pair();
     LockStore view = warmStore(pair).in(new Mode(permits, fair));
     LockKeys keys = LockKeys.of(List.of("a", "b"));
-    get(view.acquire(keys, TOKEN, "", HOUR, false));
+    get(view.acquire(new AcquireRequest(keys, TOKEN, "", HOUR, false)));
     pair.primary().command("CONFIG", "SET", "maxmemory", "1");
 
-    Grant grant = get(view.transfer(keys, TOKEN, NEXT, "", HOUR, false).flatMap(Transfer::grant));
+    Grant grant =
+        get(
+            view.transfer(TOKEN, new AcquireRequest(keys, NEXT, "", HOUR, false))
+                .flatMap(Transfer::grant));
 
     assertThat(grant).isEqualTo(new Grant.Granted(true, OptionalLong.empty()));
   }
@@ -433,8 +440,8 @@ class DefaultReplicationTest {
     ReplicaPair pair = pair();
     RedisLockStore store = warmStore(pair);
     LockKeys keys = LockKeys.of(List.of("a", "b"));
-    get(store.acquire(keys, TOKEN, "", HOUR, true));
-    Transfer transfer = get(store.transfer(keys, TOKEN, NEXT, "", HOUR, true));
+    get(store.acquire(new AcquireRequest(keys, TOKEN, "", HOUR, true)));
+    Transfer transfer = get(store.transfer(TOKEN, new AcquireRequest(keys, NEXT, "", HOUR, true)));
     pair.primary().command("DEL", "b");
 
     assertThatExceptionOfType(StoreFailure.class)
@@ -451,13 +458,14 @@ class DefaultReplicationTest {
     ReplicaPair pair = pair();
     Mode mode = new Mode(permits, fair);
     LockKeys keys = LockKeys.of("key");
-    get(warmStore(pair).in(mode).acquire(keys, TOKEN, "", HOUR, false));
+    get(warmStore(pair).in(mode).acquire(new AcquireRequest(keys, TOKEN, "", HOUR, false)));
     RedisLockStore store =
         lockers.store(builder(pair.primary()).replicas(1, Duration.ofMillis(50)).build());
     get(store.warmUp());
     pair.replica().pause();
 
-    Transfer transfer = get(store.in(mode).transfer(keys, TOKEN, NEXT, "", HOUR, false));
+    Transfer transfer =
+        get(store.in(mode).transfer(TOKEN, new AcquireRequest(keys, NEXT, "", HOUR, false)));
 
     assertThatExceptionOfType(StoreFailure.class)
         .isThrownBy(() -> get(transfer.grant()))

@@ -12,8 +12,10 @@ import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.RedisURI;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreEvent.PrimaryChanged;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisServer;
@@ -42,13 +44,18 @@ class DnsChangeWithoutFailoverTest {
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
     return store.acquire(
-        LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false);
+        new AcquireRequest(
+            LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false));
   }
 
   private RedisLockStore started(RedisLockStore.Builder builder) {
     user.createOn(primary);
     RedisLockStore store = lockers.store(builder.build());
-    store.primaryChanges().subscribe(changes::add);
+    store
+        .events()
+        .ofType(PrimaryChanged.class)
+        .map(PrimaryChanged::primary)
+        .subscribe(changes::add);
     ReplicaPairTestBase.withRetries(acquire(store, "lock:first"));
     return store;
   }
@@ -97,7 +104,7 @@ class DnsChangeWithoutFailoverTest {
 
     dns.resolveTo(replica().port());
     dns.awaitLookups(2);
-    Disposable waiter = store.wakeUps(LockKeys.of("lock:first")).subscribe();
+    Disposable waiter = store.wakeUps(LockKeys.of("lock:first"), null).subscribe();
 
     await().atMost(LIMIT).until(() -> get(store.health()).wakeUps().orElse(false));
     waiter.dispose();

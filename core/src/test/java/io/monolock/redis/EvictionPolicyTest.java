@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisServer;
@@ -73,7 +74,7 @@ class EvictionPolicyTest extends RedisStoreTestBase {
   void outOfMemoryErrorDoesNotRecommendEviction() {
     server.configure("maxmemory", "1");
 
-    assertThat(failure(store.acquire(A, ALICE, "", LONG, false)))
+    assertThat(failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
         .hasMessageContaining("raise maxmemory")
         .hasMessageNotContaining("evict");
   }

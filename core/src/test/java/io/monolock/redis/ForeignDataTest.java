@@ -4,6 +4,8 @@ package io.monolock.redis;
 import static io.monolock.redis.LockType.FAIR;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
@@ -52,10 +54,14 @@ class ForeignDataTest extends RedisStoreTestBase {
     for (LockKeys keys : List.of(A, AB)) {
       assertThat(((Busy) type.acquire(store, keys, ALICE)).remaining().orElseThrow())
           .isGreaterThan(LONG);
-      assertThat(result(view.acquire(keys, ALICE, "", LONG, true))).isInstanceOf(Busy.class);
-      assertThat(result(view.transfer(keys, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant)))
+      assertThat(result(view.acquire(new AcquireRequest(keys, ALICE, "", LONG, true))))
           .isInstanceOf(Busy.class);
-      assertThat(result(view.extend(keys, ALICE, LONG))).isFalse();
+      assertThat(
+              result(
+                  view.transfer(ALICE, new AcquireRequest(keys, BOB, "", LONG, false))
+                      .flatMap(Transfer::grant)))
+          .isInstanceOf(Busy.class);
+      assertThat(result(view.extend(new ExtendRequest(keys, ALICE, LONG)))).isFalse();
       assertThat(result(view.remaining(keys, ALICE))).isZero();
       assertThat(type.release(store, keys, ALICE)).isFalse();
     }
@@ -85,7 +91,9 @@ class ForeignDataTest extends RedisStoreTestBase {
     server.command("PEXPIRE", "lock:b", "600000");
 
     for (LockKeys keys : List.of(A, B)) {
-      assertThat(failure(type.of(store).acquire(keys, ALICE, "", LONG, false)).reason())
+      assertThat(
+              failure(type.of(store).acquire(new AcquireRequest(keys, ALICE, "", LONG, false)))
+                  .reason())
           .isEqualTo(Reason.MISUSE);
     }
   }
@@ -96,7 +104,10 @@ class ForeignDataTest extends RedisStoreTestBase {
     writeHash("lock:a" + suffix);
 
     StoreFailure failure =
-        failure(type.of(store).acquire(A, ALICE, "", LONG, false, new Turn(LONG, false)));
+        failure(
+            type.of(store)
+                .acquire(
+                    new AcquireRequest(A, ALICE, "", LONG, false).withTurn(new Turn(LONG, false))));
     result(type.of(store).leave(A, ALICE));
 
     assertThat(failure).hasMessageContaining("lock:a" + suffix);

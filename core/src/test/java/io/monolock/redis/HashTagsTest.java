@@ -10,6 +10,8 @@ import static io.monolock.redis.RedisStoreTestBase.LONG;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
@@ -52,14 +54,14 @@ class HashTagsTest {
       LockStore view = type.of(store);
       for (LockKeys keys : locks) {
         view.check(keys, LONG, true);
-        assertThat(get(view.acquire(keys, ALICE, "", LONG, type != PERMIT)))
+        assertThat(get(view.acquire(new AcquireRequest(keys, ALICE, "", LONG, type != PERMIT))))
             .isInstanceOf(Granted.class);
         assertThat(FAIR.enqueue(store, keys, 0)).isInstanceOf(Busy.class);
       }
       assertThat(
               get(
                   Flux.fromIterable(locks)
-                      .flatMap(keys -> view.extend(keys, ALICE, LONG))
+                      .flatMap(keys -> view.extend(new ExtendRequest(keys, ALICE, LONG)))
                       .collectList()))
           .containsOnly(true);
       for (LockKeys keys : locks) {

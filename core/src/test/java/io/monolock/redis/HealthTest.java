@@ -33,7 +33,7 @@ class HealthTest extends RedisStoreTestBase {
   @Test
   void wakeUpSupportIsReportedOnceWaiterSubscribes(RedisServer server) {
     RedisLockStore store = storeOn(server);
-    Disposable waiter = store.wakeUps(A).subscribe();
+    Disposable waiter = store.wakeUps(A, null).subscribe();
     await().until(() -> health(store).wakeUps().equals(Optional.of(true)));
     waiter.dispose();
   }
@@ -48,7 +48,7 @@ class HealthTest extends RedisStoreTestBase {
                 .withPort(server.port())
                 .withAuthentication("deaf", "secret")
                 .build());
-    Disposable waiter = store.wakeUps(A).subscribe();
+    Disposable waiter = store.wakeUps(A, null).subscribe();
     await().until(() -> health(store).wakeUps().equals(Optional.of(false)));
     waiter.dispose();
   }
@@ -57,7 +57,7 @@ class HealthTest extends RedisStoreTestBase {
   void wakeUpSupportIsUnknownAgainAfterConnectionLoss(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore store = storeOn(RedisURI.create(proxy.uri()));
-      Disposable waiter = store.wakeUps(A).subscribe();
+      Disposable waiter = store.wakeUps(A, null).subscribe();
       await().until(() -> health(store).wakeUps().isPresent());
       waiter.dispose();
       proxy.cut();
@@ -94,7 +94,7 @@ class HealthTest extends RedisStoreTestBase {
   void healthCheckReplacesEveryDeadConnection(RedisServer server) {
     try (FaultProxy proxy = FaultProxy.before(server)) {
       RedisLockStore store = storeOn(RedisURI.create(proxy.uri()));
-      Disposable waiter = store.wakeUps(A).subscribe();
+      Disposable waiter = store.wakeUps(A, null).subscribe();
       await().until(() -> health(store).wakeUps().isPresent());
       waiter.dispose();
       // Hold the first reply on each connection.

@@ -16,6 +16,7 @@ import io.monolock.redis.connection.KeepAlive;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Topology;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.test.FaultProxy;
@@ -79,12 +80,15 @@ class IdleConnectionTest {
   @ValueSource(booleans = {true, false})
   void immediateRetryAvoidsEveryDeadConnection(boolean reset) {
     get(store.warmUp());
-    Disposable waiter = store.wakeUps(KEY).subscribe();
+    Disposable waiter = store.wakeUps(KEY, null).subscribe();
     await().atMost(LIMIT).until(() -> get(store.health()).wakeUps().isPresent());
     firewall.forgetConnections(reset);
 
     Mono<Grant> attempt =
-        Mono.defer(() -> store.acquire(KEY, RedisStoreTestBase.ALICE, "", OPTIONS.ttl(), false));
+        Mono.defer(
+            () ->
+                store.acquire(
+                    new AcquireRequest(KEY, RedisStoreTestBase.ALICE, "", OPTIONS.ttl(), false)));
     CompletableFuture<Grant> grant = attempt.retry(1).toFuture();
     if (!reset) {
       ((ReconnectingConnection) store.topology.route("job", Topology.Purpose.ATTEMPT))

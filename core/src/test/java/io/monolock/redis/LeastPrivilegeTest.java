@@ -10,11 +10,14 @@ import io.monolock.LockActivity;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
@@ -107,39 +110,43 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
 
   private static List<Mono<?>> lockCalls(RedisLockStore store) {
     return List.of(
-        store.acquire(AB, ALICE, "", LONG, false),
-        store.acquire(A, ALICE, "", LONG, false),
-        store.acquire(A, BOB, "", LONG, false),
-        store.extend(AB, ALICE, LONG.multipliedBy(2)),
+        store.acquire(new AcquireRequest(AB, ALICE, "", LONG, false)),
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)),
+        store.acquire(new AcquireRequest(A, BOB, "", LONG, false)),
+        store.extend(new ExtendRequest(AB, ALICE, LONG.multipliedBy(2))),
         store.remaining(AB, ALICE),
-        store.transfer(AB, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant),
-        store.release(A, BOB, LONG),
-        store.release(AB, BOB, Duration.ZERO));
+        store
+            .transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, false))
+            .flatMap(Transfer::grant),
+        store.release(new ReleaseRequest(A, BOB, LONG)),
+        store.release(new ReleaseRequest(AB, BOB, Duration.ZERO)));
   }
 
   private static List<Mono<?>> fencingCalls(RedisLockStore store) {
     return List.of(
-        store.acquire(AB, ALICE, "", LONG, true),
-        store.transfer(AB, ALICE, BOB, "", LONG, true).flatMap(Transfer::grant),
-        store.raiseFence(AB, BOB, 1),
-        store.release(AB, BOB, Duration.ZERO));
+        store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true)),
+        store.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true)).flatMap(Transfer::grant),
+        store.becomeMember().raiseFence(AB, BOB, 1),
+        store.release(new ReleaseRequest(AB, BOB, Duration.ZERO)));
   }
 
   private static List<Mono<?>> sharedLockCalls(RedisLockStore store) {
     LockStore shared = store.in(new Mode(Mode.UNLIMITED, false));
     LockStore permits = store.in(new Mode(2, false));
     return List.of(
-        shared.acquire(AB, ALICE, "Alice", LONG, false),
-        shared.acquire(A, ALICE, "", LONG.multipliedBy(2), false),
-        permits.acquire(A, CAROL, "Alice", LONG, false),
-        permits.acquire(A, BOB, "", LONG, false),
-        shared.acquire(A, ALICE, "", LONG, true),
-        shared.extend(AB, ALICE, LONG.multipliedBy(3)),
+        shared.acquire(new AcquireRequest(AB, ALICE, "Alice", LONG, false)),
+        shared.acquire(new AcquireRequest(A, ALICE, "", LONG.multipliedBy(2), false)),
+        permits.acquire(new AcquireRequest(A, CAROL, "Alice", LONG, false)),
+        permits.acquire(new AcquireRequest(A, BOB, "", LONG, false)),
+        shared.acquire(new AcquireRequest(A, ALICE, "", LONG, true)),
+        shared.extend(new ExtendRequest(AB, ALICE, LONG.multipliedBy(3))),
         shared.remaining(AB, ALICE),
-        permits.transfer(A, CAROL, BOB, "Bob", LONG, false).flatMap(Transfer::grant),
-        permits.release(A, BOB, LONG),
-        permits.release(A, BOB, Duration.ZERO),
-        shared.release(AB, ALICE, Duration.ZERO));
+        permits
+            .transfer(CAROL, new AcquireRequest(A, BOB, "Bob", LONG, false))
+            .flatMap(Transfer::grant),
+        permits.release(new ReleaseRequest(A, BOB, LONG)),
+        permits.release(new ReleaseRequest(A, BOB, Duration.ZERO)),
+        shared.release(new ReleaseRequest(AB, ALICE, Duration.ZERO)));
   }
 
   private List<Mono<?>> fairLockCalls(RedisLockStore store) {
@@ -147,12 +154,13 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
     LockStore fair = store.in(new Mode(1, true));
     Turn turn = new Turn(LONG, false);
     return List.of(
-        fair.acquire(LockKeys.of("lock:shared"), ALICE, "", LONG, false),
-        fair.acquire(A, ALICE, "", LONG, false),
-        fair.acquire(A, BOB, "", LONG, false, turn),
+        fair.acquire(new AcquireRequest(LockKeys.of("lock:shared"), ALICE, "", LONG, false)),
+        fair.acquire(new AcquireRequest(A, ALICE, "", LONG, false)),
+        fair.acquire(new AcquireRequest(A, BOB, "", LONG, false).withTurn(turn)),
         fair.leave(A, BOB),
-        fair.transfer(A, ALICE, BOB, "", LONG, false, turn).flatMap(Transfer::grant),
-        fair.release(A, BOB, Duration.ZERO));
+        fair.transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false).withTurn(turn))
+            .flatMap(Transfer::grant),
+        fair.release(new ReleaseRequest(A, BOB, Duration.ZERO)));
   }
 
   private List<Mono<?>> adminCalls(RedisLockStore store) {
@@ -208,7 +216,8 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
   void fencedAcquireWithoutPermissionWritesNothing() {
     RedisLockStore store = storeOf("plain");
 
-    StoreFailure refused = assertRefused(store.acquire(AB, ALICE, "", LONG, true));
+    StoreFailure refused =
+        assertRefused(store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true)));
 
     assertThat(refused.getMessage()).contains("its commands");
     assertThat(server.commandAsLong("DBSIZE")).isZero();
@@ -235,7 +244,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
         storeOf(DocumentedUser.named("shared").without("+zadd"))
             .in(new Mode(Mode.UNLIMITED, false));
 
-    assertRefused(readers.acquire(A, ALICE, "", LONG, false));
+    assertRefused(readers.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(server.commandAsLong("DBSIZE")).isZero();
   }
@@ -244,12 +253,12 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
   @Test
   void userWithoutSharedLockPermissionsWaitsForReaders() {
     LockStore shared = storeOn(server).in(new Mode(Mode.UNLIMITED, false));
-    result(shared.acquire(A, ALICE, "", LONG, false));
+    result(shared.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     RedisLockStore store = storeOf("plain");
 
     assertThat(acquire(store, A, BOB)).isInstanceOf(Busy.class);
-    result(shared.release(A, ALICE, Duration.ZERO));
+    result(shared.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     assertThat(acquire(store, A, BOB)).isInstanceOf(Granted.class);
   }
 
@@ -266,7 +275,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
   void adminUserCannotAcquire() {
     RedisLockStore store = storeOf("operator");
 
-    assertRefused(store.acquire(A, BOB, "", LONG, false));
+    assertRefused(store.acquire(new AcquireRequest(A, BOB, "", LONG, false)));
 
     assertThat(server.commandAsLong("DBSIZE")).isZero();
   }
@@ -283,7 +292,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
   void documentedUserCanEnableTracking() {
     RedisLockStore store = storeOf("woken");
     acquire(store, A, ALICE);
-    Disposable waiter = store.wakeUps(A).subscribe();
+    Disposable waiter = store.wakeUps(A, null).subscribe();
 
     await().until(this::isTracked);
 

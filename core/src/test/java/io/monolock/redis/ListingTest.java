@@ -4,6 +4,7 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.Mode;
@@ -63,8 +64,11 @@ class ListingTest extends RedisStoreTestBase {
                 .keyPrefix("app:")
                 .build());
     Duration ttl = Duration.ofMinutes(1);
-    result(prefixed.acquire(A, ALICE, "writer", ttl, false));
-    result(prefixed.in(new Mode(2, false)).acquire(B, ALICE, "reader", ttl, false));
+    result(prefixed.acquire(new AcquireRequest(A, ALICE, "writer", ttl, false)));
+    result(
+        prefixed
+            .in(new Mode(2, false))
+            .acquire(new AcquireRequest(B, ALICE, "reader", ttl, false)));
 
     assertThat(result(prefixed.list("").flatMapIterable(LockInfo::holders).collectList()))
         .extracting(holder -> holder.metadata().orElseThrow())

@@ -7,8 +7,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreEvent.PrimaryChanged;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisServer;
@@ -36,7 +38,8 @@ class LoadBalancerTest {
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
     return store.acquire(
-        LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false);
+        new AcquireRequest(
+            LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false));
   }
 
   private RedisLockStore startedStore(boolean isList) {
@@ -75,10 +78,14 @@ class LoadBalancerTest {
   void newConnectionDetectsMovedAddressWithoutInfoPermission() {
     RedisLockStore store = startedStore(false);
     List<String> changes = new CopyOnWriteArrayList<>();
-    store.primaryChanges().subscribe(changes::add);
+    store
+        .events()
+        .ofType(PrimaryChanged.class)
+        .map(PrimaryChanged::primary)
+        .subscribe(changes::add);
 
     address.leadTo(second);
-    Disposable waiter = store.wakeUps(LockKeys.of("first")).subscribe();
+    Disposable waiter = store.wakeUps(LockKeys.of("first"), null).subscribe();
 
     await().atMost(LIMIT).until(() -> !changes.isEmpty());
     waiter.dispose();

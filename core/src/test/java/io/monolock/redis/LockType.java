@@ -4,10 +4,12 @@ package io.monolock.redis;
 import static io.monolock.redis.RedisStoreTestBase.LONG;
 import static io.monolock.redis.RedisStoreTestBase.result;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Turn;
 import java.time.Duration;
 
@@ -29,16 +31,19 @@ enum LockType {
   }
 
   Grant acquire(LockStore store, LockKeys keys, String token) {
-    return result(of(store).acquire(keys, token, "", LONG, false));
+    return result(of(store).acquire(new AcquireRequest(keys, token, "", LONG, false)));
   }
 
   /** Makes the attempt of a waiter; waiters with lower numbers arrived earlier. */
   Grant enqueue(LockStore store, LockKeys keys, int number) {
-    return result(of(store).acquire(keys, token(number), "", LONG, false, turn(number)));
+    return result(
+        of(store)
+            .acquire(
+                new AcquireRequest(keys, token(number), "", LONG, false).withTurn(turn(number))));
   }
 
   boolean release(LockStore store, LockKeys keys, String token) {
-    return result(of(store).release(keys, token, Duration.ZERO));
+    return result(of(store).release(new ReleaseRequest(keys, token, Duration.ZERO)));
   }
 
   static String token(int number) {

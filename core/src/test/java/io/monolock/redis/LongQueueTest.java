@@ -19,13 +19,14 @@ import io.monolock.redis.connection.Commands;
 import io.monolock.redis.connection.ReconnectingConnection;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.waiting.QueueGate;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Turn;
-import io.monolock.store.WaiterToken;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -88,7 +89,11 @@ class LongQueueTest extends RedisStoreTestBase {
     type.enqueue(store, A, 0);
     result(
         Flux.range(0, waiters)
-            .flatMap(i -> type.of(store).acquire(A, token(i), "", LONG, false, turn(i)))
+            .flatMap(
+                i ->
+                    type.of(store)
+                        .acquire(
+                            new AcquireRequest(A, token(i), "", LONG, false).withTurn(turn(i))))
             .then());
   }
 
@@ -262,7 +267,7 @@ class LongQueueTest extends RedisStoreTestBase {
           PLAIN.release(store, A, ALICE);
           for (int i = stuck; i < last; i++) {
             assertThat(attempt.apply(i)).isInstanceOf(Granted.class);
-            result(semaphore.release(A, token(i), Duration.ZERO));
+            result(semaphore.release(new ReleaseRequest(A, token(i), Duration.ZERO)));
           }
           receivePushes(waiting);
 
@@ -311,7 +316,7 @@ class LongQueueTest extends RedisStoreTestBase {
           for (int i = from; i <= to; i++) {
             if (takePermit) {
               assertThat(attempt.apply(i)).isInstanceOf(Granted.class);
-              result(semaphore.release(A, token(i), Duration.ZERO));
+              result(semaphore.release(new ReleaseRequest(A, token(i), Duration.ZERO)));
             } else {
               result(semaphore.leave(A, token(i)));
             }
@@ -386,15 +391,14 @@ class LongQueueTest extends RedisStoreTestBase {
   }
 
   private static IntFunction<Grant> attemptsOn(LockStore semaphore) {
-    return i -> result(semaphore.acquire(A, token(i), "", LONG, false, turn(i)));
+    return i ->
+        result(
+            semaphore.acquire(new AcquireRequest(A, token(i), "", LONG, false).withTurn(turn(i))));
   }
 
   private static Disposable subscribe(RedisLockStore store, int waiter, AtomicInteger wakeUps) {
     Disposable subscription =
-        store
-            .wakeUps(A)
-            .contextWrite(WaiterToken.context(token(waiter)))
-            .subscribe(keys -> wakeUps.incrementAndGet());
+        store.wakeUps(A, token(waiter)).subscribe(keys -> wakeUps.incrementAndGet());
     await().until(() -> wakeUps.get() > 0);
     return subscription;
   }
@@ -404,13 +408,7 @@ class LongQueueTest extends RedisStoreTestBase {
       List<RedisLockStore> stores, int waiters, Set<Integer> woken) {
     Disposable subscriptions =
         Flux.range(0, waiters)
-            .flatMap(
-                i ->
-                    stores
-                        .get(i % stores.size())
-                        .wakeUps(A)
-                        .contextWrite(WaiterToken.context(token(i)))
-                        .map(keys -> i))
+            .flatMap(i -> stores.get(i % stores.size()).wakeUps(A, token(i)).map(keys -> i))
             .subscribe(woken::add);
     await().until(() -> woken.size() == waiters);
     return subscriptions;
@@ -438,7 +436,9 @@ class LongQueueTest extends RedisStoreTestBase {
       wakeUps.set(0);
 
       Turn later = new Turn(Duration.ZERO, false);
-      result(FAIR.of(store).acquire(A, token(waiters - 1), "", LONG, false, later));
+      result(
+          FAIR.of(store)
+              .acquire(new AcquireRequest(A, token(waiters - 1), "", LONG, false).withTurn(later)));
       unblocked.complete(null);
       // The first call of the script that tracks a ticket takes two round trips.
       receivePushes(waiting);
@@ -512,7 +512,7 @@ class LongQueueTest extends RedisStoreTestBase {
   @ParameterizedTest
   @EnumSource(names = {"FAIR", "PERMIT"})
   void holderThatAddsAKeyDoesNotWaitBehindItsOwnWaiters(LockType type) {
-    Disposable waiters = Flux.merge(store.wakeUps(A), store.wakeUps(AB)).subscribe();
+    Disposable waiters = Flux.merge(store.wakeUps(A, null), store.wakeUps(AB, null)).subscribe();
     type.acquire(store, A, token(99));
     type.acquire(store, A, BOB);
     acquire(store, B, BOB);

@@ -9,6 +9,8 @@ import static io.monolock.redis.LockType.token;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.redis.command.KeyNames;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.Holder;
@@ -49,7 +51,7 @@ class LostKeysTest extends RedisStoreTestBase {
   @ParameterizedTest
   @MethodSource("auxiliaryKeys")
   void lossOfAnAuxiliaryKeyAdmitsNoConflictingHolder(LockType type, String suffix) {
-    result(type.of(store).acquire(A, ALICE, "", LONG, type != PERMIT));
+    result(type.of(store).acquire(new AcquireRequest(A, ALICE, "", LONG, type != PERMIT)));
     type.acquire(store, A, BOB);
     FAIR.enqueue(store, A, 1);
 
@@ -60,7 +62,7 @@ class LostKeysTest extends RedisStoreTestBase {
     for (LockType other : List.of(PLAIN, FAIR, PERMIT)) {
       assertThat(other.enqueue(store, A, 0)).as("%s", other).isInstanceOf(Busy.class);
     }
-    assertThat(result(type.of(store).extend(A, ALICE, LONG)))
+    assertThat(result(type.of(store).extend(new ExtendRequest(A, ALICE, LONG))))
         .isEqualTo(type.permits == 1 || !suffix.equals(":shared"));
     assertThat((List<?>) server.command("KEYS", "*"))
         .allMatch(key -> server.commandAsLong("PTTL", key.toString()) != -1);
@@ -72,7 +74,7 @@ class LostKeysTest extends RedisStoreTestBase {
     type.acquire(store, A, ALICE);
     server.command("DEL", "lock:a");
 
-    assertThat(result(type.of(store).extend(A, ALICE, LONG))).isFalse();
+    assertThat(result(type.of(store).extend(new ExtendRequest(A, ALICE, LONG)))).isFalse();
     assertThat(type.acquire(store, A, BOB)).isInstanceOf(Granted.class);
     assertThat(type.release(store, A, ALICE)).isFalse();
     assertThat(type.release(store, A, BOB)).isTrue();
@@ -84,10 +86,11 @@ class LostKeysTest extends RedisStoreTestBase {
     PERMIT.acquire(store, A, ALICE);
     server.command("DEL", "lock:a:shared");
     assertThat(PERMIT.acquire(store, A, token(0))).isInstanceOf(Busy.class);
-    result(READER.of(store).acquire(A, BOB, "reader", Duration.ofHours(1), false));
+    result(
+        READER.of(store).acquire(new AcquireRequest(A, BOB, "reader", Duration.ofHours(1), false)));
     LockStore tenPermits = store.in(new Mode(10, false));
 
-    Busy busy = (Busy) result(tenPermits.acquire(A, token(0), "", LONG, false));
+    Busy busy = (Busy) result(tenPermits.acquire(new AcquireRequest(A, token(0), "", LONG, false)));
 
     assertThat(busy.remaining().orElseThrow()).isBetween(LONG.minus(TIMEOUT), LONG.plusSeconds(1));
     assertThat(result(store.holders("lock:a").map(Holder::metadata).collectList()))
@@ -99,11 +102,13 @@ class LostKeysTest extends RedisStoreTestBase {
   @ParameterizedTest
   @EnumSource(names = {"PLAIN", "FAIR", "READER"})
   void fencingTokensIncreaseAfterLossOfTheFenceKey(LockType type) {
-    Granted first = (Granted) result(type.of(store).acquire(A, ALICE, "", LONG, true));
+    Granted first =
+        (Granted) result(type.of(store).acquire(new AcquireRequest(A, ALICE, "", LONG, true)));
     type.release(store, A, ALICE);
     server.command("DEL", "lock:a:fence");
 
-    Granted second = (Granted) result(type.of(store).acquire(A, BOB, "", LONG, true));
+    Granted second =
+        (Granted) result(type.of(store).acquire(new AcquireRequest(A, BOB, "", LONG, true)));
 
     assertThat(second.fencingToken().orElseThrow())
         .isGreaterThan(first.fencingToken().orElseThrow());

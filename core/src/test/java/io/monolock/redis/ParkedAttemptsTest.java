@@ -12,9 +12,11 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.command.KeyNames;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.FaultProxy;
@@ -250,18 +252,20 @@ class ParkedAttemptsTest {
     LockType.PERMIT.acquire(store, KEYS, LockType.token(0));
     LockType.PERMIT.acquire(store, KEYS, LockType.token(1));
     for (int i = 0; i < waiters.size(); i++) {
-      get(permits.acquire(KEYS, waiters.get(i), "", TTL, false, LockType.turn(i)));
+      get(
+          permits.acquire(
+              new AcquireRequest(KEYS, waiters.get(i), "", TTL, false).withTurn(LockType.turn(i))));
     }
     String firstList = KEY + ":queue:monolock:signal:" + 'b' % 16;
     String secondList = KEY + ":queue:monolock:signal:" + 'a' % 16;
     var first = popFrom(firstList, 1);
     var second = popFrom(secondList, 2);
 
-    get(permits.release(KEYS, LockType.token(0), Duration.ZERO));
+    get(permits.release(new ReleaseRequest(KEYS, LockType.token(0), Duration.ZERO)));
     assertThat(first).succeedsWithin(LIMIT);
     assertThat(server.commandAsString("INFO", "clients")).contains("blocked_clients:1");
 
-    get(permits.release(KEYS, LockType.token(1), Duration.ZERO));
+    get(permits.release(new ReleaseRequest(KEYS, LockType.token(1), Duration.ZERO)));
     assertThat(second).succeedsWithin(LIMIT);
     assertThat(commandStatistics()).contains("cmdstat_lpush:calls=2,");
   }
@@ -286,10 +290,11 @@ class ParkedAttemptsTest {
     LockKeys other = LockKeys.of("lock:other");
     server.command("SET", "lock:other", "another client");
     Mono<Grant> trackedAttempt =
-        Mono.defer(() -> store.acquire(other, LockType.token(0), "", TTL, false));
+        Mono.defer(
+            () -> store.acquire(new AcquireRequest(other, LockType.token(0), "", TTL, false)));
     get(
         store
-            .wakeUps(other)
+            .wakeUps(other, null)
             .concatMap(any -> trackedAttempt)
             .publishOn(Schedulers.boundedElastic())
             .doOnNext(any -> server.command("DEL", "lock:other"))
@@ -300,7 +305,7 @@ class ParkedAttemptsTest {
 
   /** The store declines until it has opened a connection. */
   private static Mono<Grant> park(LockStore view, int waiter) {
-    return view.park(KEYS, LockType.token(waiter), "", TTL, false)
+    return view.park(new AcquireRequest(KEYS, LockType.token(waiter), "", TTL, false))
         .repeatWhenEmpty(declined -> declined.delayElements(Duration.ofMillis(5)));
   }
 

@@ -16,6 +16,7 @@ import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.MonitorClient;
 import io.monolock.redis.primary.SentinelMonitor;
 import io.monolock.redis.primary.policy.Observation.Vote;
+import io.monolock.store.StoreEvent.PrimaryChanged;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.ServerNode;
@@ -68,7 +69,16 @@ class PlannedFailoverTest {
     List<ReactiveLocker> instances = stores.stream().map(lockers::over).toList();
     stores.forEach(store -> get(store.warmUp()));
     List<CompletableFuture<String>> changes =
-        stores.stream().map(store -> store.primaryChanges().next().toFuture()).toList();
+        stores.stream()
+            .map(
+                store ->
+                    store
+                        .events()
+                        .ofType(PrimaryChanged.class)
+                        .map(PrimaryChanged::primary)
+                        .next()
+                        .toFuture())
+            .toList();
     // Keeps the former primary writable however slowly this test runs.
     group
         .master()

@@ -7,6 +7,8 @@ import static io.monolock.redis.LockType.token;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockStore;
 import io.monolock.test.RedisExtension;
@@ -86,7 +88,7 @@ class PreviousVersionTest extends RedisStoreTestBase {
     assertThat(layout()).isEqualTo(expected);
     assertThat(result(store.inspect("lock:a")).metadata()).contains("host");
     server.command("FLUSHALL");
-    result(type.of(store).acquire(A, ALICE, "host", LONG, fenced));
+    result(type.of(store).acquire(new AcquireRequest(A, ALICE, "host", LONG, fenced)));
     assertThat(layout()).isEqualTo(expected);
   }
 
@@ -115,7 +117,7 @@ class PreviousVersionTest extends RedisStoreTestBase {
       assertThat(PERMIT.acquire(store, A, token(0)) instanceof Granted)
           .isEqualTo(held.permits > 1 && !compatible);
       PERMIT.release(store, A, token(0));
-      assertThat(result(held.of(store).extend(A, ALICE, LONG))).isTrue();
+      assertThat(result(held.of(store).extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
       assertThat(held.release(store, A, ALICE)).isTrue();
       assertThat(old().release(wanted, BOB)).isEqualTo(compatible);
 

@@ -6,9 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CapturedLog;
@@ -98,9 +101,10 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
 
     pair.failOver();
 
-    assertThat(withRetries(store.extend(A, ALICE, LONG))).isTrue();
-    assertThat(withRetries(store.acquire(A, BOB, "", LONG, false))).isInstanceOf(Busy.class);
-    assertThat(withRetries(store.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(withRetries(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
+    assertThat(withRetries(store.acquire(new AcquireRequest(A, BOB, "", LONG, false))))
+        .isInstanceOf(Busy.class);
+    assertThat(withRetries(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
     assertThat(pair.primary().commandAsLong("EXISTS", "lock:a")).isZero();
   }
 
@@ -109,7 +113,7 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
     RedisLockStore store = storeOnBoth();
     acquire(store, A, ALICE);
     AtomicInteger woken = new AtomicInteger();
-    Disposable waiter = store.wakeUps(A).subscribe(any -> woken.incrementAndGet());
+    Disposable waiter = store.wakeUps(A, null).subscribe(any -> woken.incrementAndGet());
     await().until(() -> woken.get() > 0);
     assertThat(acquire(store, A, BOB)).isInstanceOf(Busy.class);
 
@@ -118,14 +122,15 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
         .ignoreExceptions()
         .until(
             () -> {
-              result(store.acquire(A, BOB, "", LONG, false));
+              result(store.acquire(new AcquireRequest(A, BOB, "", LONG, false)));
               return pair.primary()
                   .commandAsString("INFO", "clients")
                   .contains("tracking_clients:1");
             });
-    assertThat(withRetries(store.acquire(A, BOB, "", LONG, false))).isInstanceOf(Busy.class);
+    assertThat(withRetries(store.acquire(new AcquireRequest(A, BOB, "", LONG, false))))
+        .isInstanceOf(Busy.class);
     int before = woken.get();
-    assertThat(withRetries(store.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(withRetries(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
 
     await().until(() -> woken.get() > before);
     waiter.dispose();
@@ -143,8 +148,8 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
     pair.mendReplication();
     pair.rejoin();
 
-    assertThat(withRetries(store.extend(A, ALICE, LONG))).isFalse();
-    assertThat(withRetries(store.extend(B, ALICE, LONG))).isTrue();
+    assertThat(withRetries(store.extend(new ExtendRequest(A, ALICE, LONG)))).isFalse();
+    assertThat(withRetries(store.extend(new ExtendRequest(B, ALICE, LONG)))).isTrue();
   }
 
   @Test
@@ -160,11 +165,12 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
   void storeOnSingleReplicaMovesToItsPrimary() {
     RedisLockStore store = storeOn(pair.replica());
 
-    StoreFailure first = failure(store.acquire(A, ALICE, "", LONG, false));
+    StoreFailure first = failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(first.reason()).isEqualTo(Reason.SERVER_STATE);
     assertThat(first.isTransient()).isTrue();
-    assertThat(withRetries(store.acquire(A, ALICE, "", LONG, false))).isInstanceOf(Granted.class);
+    assertThat(withRetries(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
+        .isInstanceOf(Granted.class);
     assertThat(result(store.health()).topology()).isEqualTo("primary and replicas");
   }
 
@@ -183,8 +189,8 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
 
   /** Makes a first attempt, which reveals the server as a replica, and returns a second one. */
   private static Mono<?> secondAttempt(RedisLockStore store) {
-    failure(store.acquire(A, ALICE, "", LONG, false));
-    return store.acquire(A, ALICE, "", LONG, false);
+    failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
+    return store.acquire(new AcquireRequest(A, ALICE, "", LONG, false));
   }
 
   @Test
@@ -193,7 +199,7 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
         closedAfterTest(
             RedisLockStore.create(client, List.of(uri(pair.primary()), uri(otherServer))));
 
-    StoreFailure failure = failure(store.acquire(A, ALICE, "", LONG, false));
+    StoreFailure failure = failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(failure.reason()).isEqualTo(Reason.SERVER_STATE);
     assertThat(failure.isTransient()).isTrue();
@@ -201,7 +207,8 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
         .hasMessageContaining("claim to be the primary")
         .hasMessageContaining("if they are a cluster");
     otherServer.command("REPLICAOF", pair.primary().host(), "" + pair.primary().port());
-    assertThat(withRetries(store.acquire(A, ALICE, "", LONG, false))).isInstanceOf(Granted.class);
+    assertThat(withRetries(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
+        .isInstanceOf(Granted.class);
   }
 
   @Test
@@ -209,12 +216,13 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
     pair.primary().kill();
     RedisLockStore store = storeOnBoth();
 
-    assertThat(failure(store.acquire(A, ALICE, "", LONG, false)))
+    assertThat(failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
         .hasMessageContaining("No reachable server is the primary")
         .hasMessageContaining("" + pair.replica().port());
 
     pair.promote();
-    assertThat(withRetries(store.acquire(A, ALICE, "", LONG, false))).isInstanceOf(Granted.class);
+    assertThat(withRetries(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
+        .isInstanceOf(Granted.class);
   }
 
   @Test
@@ -223,7 +231,7 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
     RedisLockStore store = storeOn(replica);
     replica.command("REPLICAOF", "127.0.0.1", "1");
     Disposable load =
-        Mono.defer(() -> store.acquire(A, ALICE, "", LONG, false))
+        Mono.defer(() -> store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)))
             .onErrorResume(e -> Mono.empty())
             .repeat()
             .subscribe();
@@ -275,8 +283,9 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
       address.leadTo(pair.replica());
       pair.failOver();
 
-      assertThat(withRetries(store.extend(A, ALICE, LONG))).isTrue();
-      assertThat(withRetries(store.acquire(B, BOB, "", LONG, false))).isInstanceOf(Granted.class);
+      assertThat(withRetries(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
+      assertThat(withRetries(store.acquire(new AcquireRequest(B, BOB, "", LONG, false))))
+          .isInstanceOf(Granted.class);
       assertThat(pair.primary().commandAsLong("EXISTS", "lock:a", "lock:b")).isEqualTo(2);
     }
   }
@@ -317,13 +326,14 @@ class PrimaryDiscoveryTest extends ReplicaPairTestBase {
                   : RedisLockStore.create(client, uri));
       if (!allServersListed) {
         // This call reveals that the server is a replica.
-        result(store.acquire(A, ALICE, "", LONG, false).onErrorComplete());
+        result(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).onErrorComplete());
       }
       pair.primary().pause();
 
       for (int round = 1; round <= 3; round++) {
         long before = roleQueries();
-        CompletableFuture<Grant> call = store.acquire(A, ALICE, "", LONG, false).toFuture();
+        CompletableFuture<Grant> call =
+            store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
         await().until(() -> roleQueries() > before);
         store.overdue(Duration.ZERO);
         assertThat(call).isCompletedExceptionally();

@@ -4,11 +4,13 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Turn;
 import io.monolock.test.RedisExtension;
@@ -46,7 +48,9 @@ class QueueEntriesTest extends RedisStoreTestBase {
   }
 
   private Grant attempt(String token, Duration waited, boolean hasPlace) {
-    return result(fair.acquire(A, token, "", LONG, false, new Turn(waited, hasPlace)));
+    return result(
+        fair.acquire(
+            new AcquireRequest(A, token, "", LONG, false).withTurn(new Turn(waited, hasPlace))));
   }
 
   private Grant attempt(String token, int seconds) {
@@ -87,7 +91,7 @@ class QueueEntriesTest extends RedisStoreTestBase {
     assertThat(expiry(BOB) - 3_000).isBetween(before, after);
     assertThat(entry(BOB)).endsWith(" x");
     assertThat(queueTtl).isBetween(6_000 - (after - before), 6_000L);
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     attempt(BOB, 60);
     assertThat(server.commandAsLong("EXISTS", QUEUE)).isZero();
   }
@@ -118,7 +122,7 @@ class QueueEntriesTest extends RedisStoreTestBase {
   void entryFromBeforeBackwardClockJumpBlocksNoWaiter() {
     writeEntry(BOB, now() + HOUR, now() + HOUR);
     assertThat(attempt(CAROL, 1)).isInstanceOf(Granted.class);
-    result(store.release(A, CAROL, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, CAROL, Duration.ZERO)));
 
     writeEntry(BOB, now() - 60_000, now() + HOUR);
     assertThat(attempt(CAROL, 1)).isInstanceOf(Granted.class);
@@ -147,11 +151,21 @@ class QueueEntriesTest extends RedisStoreTestBase {
     acquire(store, A, ALICE);
     server.command("CONFIG", "SET", "maxmemory", "1");
     try {
-      assertThat(failure(fair.acquire(A, BOB, "", LONG, false, new Turn(LONG, false))).reason())
+      assertThat(
+              failure(
+                      fair.acquire(
+                          new AcquireRequest(A, BOB, "", LONG, false)
+                              .withTurn(new Turn(LONG, false))))
+                  .reason())
           .isEqualTo(Reason.SERVER_STATE);
       assertThat(server.commandAsLong("EXISTS", QUEUE)).isZero();
       Turn next = new Turn(LONG, true);
-      assertThat(result(fair.transfer(A, ALICE, BOB, "", LONG, false, next)).released()).isTrue();
+      assertThat(
+              result(
+                      fair.transfer(
+                          ALICE, new AcquireRequest(A, BOB, "", LONG, false).withTurn(next)))
+                  .released())
+          .isTrue();
     } finally {
       server.command("CONFIG", "SET", "maxmemory", "0");
     }
@@ -160,10 +174,10 @@ class QueueEntriesTest extends RedisStoreTestBase {
 
   @Test
   void uncontendedFairLockRunsOneExtraCommand() {
-    result(fair.acquire(A, ALICE, "", LONG, false));
-    result(fair.release(A, ALICE, Duration.ZERO));
+    result(fair.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
+    result(fair.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     server.command("CONFIG", "RESETSTAT");
-    result(fair.acquire(A, ALICE, "", LONG, false));
+    result(fair.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
     List<String> calls =
         server
             .commandAsString("INFO", "commandstats")
@@ -177,21 +191,24 @@ class QueueEntriesTest extends RedisStoreTestBase {
 
   @Test
   void leavingWaiterWakesItsSuccessor() {
-    result(shared.acquire(A, ALICE, "", LONG, false));
+    result(shared.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
     RedisLockStore other = storeOn(server);
     AtomicInteger woken = new AtomicInteger();
-    Disposable waiter = other.wakeUps(A).subscribe(any -> woken.incrementAndGet());
+    Disposable waiter = other.wakeUps(A, null).subscribe(any -> woken.incrementAndGet());
     await().until(() -> woken.get() > 0); // the connection is now tracked
     attempt(BOB, 60);
     LockStore waiting = other.in(new Mode(Mode.UNLIMITED, false));
     Turn turn = new Turn(Duration.ofSeconds(1), false);
-    assertThat(result(waiting.acquire(A, CAROL, "", LONG, false, turn))).isInstanceOf(Busy.class);
+    assertThat(
+            result(waiting.acquire(new AcquireRequest(A, CAROL, "", LONG, false).withTurn(turn))))
+        .isInstanceOf(Busy.class);
     int before = woken.get();
 
     fair.leave(A, BOB).block(TIMEOUT);
 
     await().until(() -> woken.get() > before);
-    assertThat(result(waiting.acquire(A, CAROL, "", LONG, false, turn)))
+    assertThat(
+            result(waiting.acquire(new AcquireRequest(A, CAROL, "", LONG, false).withTurn(turn))))
         .isInstanceOf(Granted.class);
     waiter.dispose();
   }
@@ -200,9 +217,10 @@ class QueueEntriesTest extends RedisStoreTestBase {
   void applicationDataAtQueueKeyIsLeftAloneWhenKeyIsFree() {
     server.command("HSET", QUEUE, "42", "0");
 
-    assertThat(failure(shared.acquire(A, ALICE, "", LONG, false)).reason())
+    assertThat(failure(shared.acquire(new AcquireRequest(A, ALICE, "", LONG, false))).reason())
         .isEqualTo(Reason.MISUSE);
-    assertThat(failure(fair.acquire(A, ALICE, "", LONG, false)).reason()).isEqualTo(Reason.MISUSE);
+    assertThat(failure(fair.acquire(new AcquireRequest(A, ALICE, "", LONG, false))).reason())
+        .isEqualTo(Reason.MISUSE);
 
     assertThat(entry("42")).isEqualTo("0");
     assertThat(server.commandAsLong("PTTL", QUEUE)).isEqualTo(-1);
@@ -215,7 +233,9 @@ class QueueEntriesTest extends RedisStoreTestBase {
     server.command("HSET", QUEUE, "42", "0");
 
     Turn turn = new Turn(Duration.ZERO, false);
-    assertThat(failure(fair.acquire(A, BOB, "", LONG, false, turn)).reason())
+    assertThat(
+            failure(fair.acquire(new AcquireRequest(A, BOB, "", LONG, false).withTurn(turn)))
+                .reason())
         .isEqualTo(Reason.MISUSE);
 
     assertThat(server.command("HGETALL", QUEUE)).hasToString("[42, 0]");

@@ -2,6 +2,7 @@
 package io.monolock.redis;
 
 import io.monolock.store.LockStore;
+import io.monolock.store.QuorumMemberContract;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import org.junit.jupiter.api.BeforeEach;
@@ -9,7 +10,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Runs the store contracts on a standalone Redis server. */
 @ExtendWith(RedisExtension.class)
-class RedisLockStoreTest extends RedisStoreTestBase implements RedisStoreContracts {
+class RedisLockStoreTest extends RedisStoreTestBase
+    implements RedisStoreContracts, QuorumMemberContract {
 
   private RedisLockStore store;
 

@@ -6,10 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.Transfer;
 import io.monolock.test.RedisServer;
@@ -80,7 +83,7 @@ abstract class RedisStoreTestBase {
   }
 
   static Grant acquire(RedisLockStore store, LockKeys keys, String token) {
-    return result(store.acquire(keys, token, "", LONG, false));
+    return result(store.acquire(new AcquireRequest(keys, token, "", LONG, false)));
   }
 
   static StoreFailure failure(Mono<?> call) {
@@ -92,15 +95,19 @@ abstract class RedisStoreTestBase {
   /** Returns all calls that have an effect if {@link #ALICE} holds the keys exclusively. */
   static List<Mono<?>> exclusiveHolderCalls(RedisLockStore store, LockKeys keys) {
     return List.of(
-        store.acquire(keys, ALICE, "", LONG, false),
-        store.acquire(keys, ALICE, "", LONG, true),
-        store.extend(keys, ALICE, LONG),
+        store.acquire(new AcquireRequest(keys, ALICE, "", LONG, false)),
+        store.acquire(new AcquireRequest(keys, ALICE, "", LONG, true)),
+        store.extend(new ExtendRequest(keys, ALICE, LONG)),
         store.remaining(keys, ALICE),
-        store.transfer(keys, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant),
-        store.transfer(keys, BOB, ALICE, "", LONG, true).flatMap(Transfer::grant),
-        store.raiseFence(keys, ALICE, 1),
-        store.release(keys, ALICE, LONG),
-        store.release(keys, ALICE, Duration.ZERO),
+        store
+            .transfer(ALICE, new AcquireRequest(keys, BOB, "", LONG, false))
+            .flatMap(Transfer::grant),
+        store
+            .transfer(BOB, new AcquireRequest(keys, ALICE, "", LONG, true))
+            .flatMap(Transfer::grant),
+        store.becomeMember().raiseFence(keys, ALICE, 1),
+        store.release(new ReleaseRequest(keys, ALICE, LONG)),
+        store.release(new ReleaseRequest(keys, ALICE, Duration.ZERO)),
         store.forceRelease(keys.asList().get(0)));
   }
 
@@ -108,13 +115,16 @@ abstract class RedisStoreTestBase {
   static List<Mono<?>> permitHolderCalls(RedisLockStore store, LockKeys keys) {
     LockStore permits = store.in(new Mode(3, false));
     return List.of(
-        permits.acquire(keys, ALICE, "", LONG, false),
-        permits.acquire(LockKeys.of(keys.asList().get(0)), ALICE, "", LONG, true),
-        permits.extend(keys, ALICE, LONG),
+        permits.acquire(new AcquireRequest(keys, ALICE, "", LONG, false)),
+        permits.acquire(
+            new AcquireRequest(LockKeys.of(keys.asList().get(0)), ALICE, "", LONG, true)),
+        permits.extend(new ExtendRequest(keys, ALICE, LONG)),
         permits.remaining(keys, ALICE),
-        permits.transfer(keys, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant),
-        permits.release(keys, BOB, LONG),
-        permits.release(keys, BOB, Duration.ZERO));
+        permits
+            .transfer(ALICE, new AcquireRequest(keys, BOB, "", LONG, false))
+            .flatMap(Transfer::grant),
+        permits.release(new ReleaseRequest(keys, BOB, LONG)),
+        permits.release(new ReleaseRequest(keys, BOB, Duration.ZERO)));
   }
 
   /** Returns how often the server has run a command, including calls from scripts. */

@@ -10,8 +10,8 @@ import io.monolock.LockLostException.Reason;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
-import io.monolock.store.LockKeys;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockStore;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisExtension;
@@ -91,12 +91,12 @@ class RefreshAtScaleTest {
   private LockStore counting(LockStore store) {
     return new DelegatingLockStore(store) {
       @Override
-      public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+      public Mono<Boolean> extend(ExtendRequest request) {
         return Mono.defer(
             () -> {
               long tenths = System.nanoTime() / TimeUnit.MILLISECONDS.toNanos(100);
               refreshes.computeIfAbsent(tenths, any -> new AtomicInteger()).incrementAndGet();
-              return super.extend(keys, token, ttl);
+              return super.extend(request);
             });
       }
     };

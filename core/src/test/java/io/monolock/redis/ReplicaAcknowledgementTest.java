@@ -14,12 +14,15 @@ import io.monolock.LockActivity;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import io.monolock.store.StoreProblem.Reason;
@@ -102,7 +105,8 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
             RedisLockStore.builder(client, uri(pair.primary())).replicas(0, LONG).build()),
         key(0),
         ALICE);
-    CompletableFuture<Grant> grant = store.acquire(key(0), ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> grant =
+        store.acquire(new AcquireRequest(key(0), ALICE, "", LONG, false)).toFuture();
     await().until(() -> blocked() == 1);
     return grant;
   }
@@ -122,7 +126,7 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     RedisLockStore store = store(1, SHORT_WAIT);
     pair.cutReplication();
 
-    StoreFailure failure = failure(store.acquire(A, ALICE, "", LONG, false));
+    StoreFailure failure = failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(failure.reason()).isEqualTo(Reason.NOT_REPLICATED);
     assertThat(failure.isTransient()).isTrue();
@@ -150,17 +154,19 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   void retryIsGrantedAfterReplicaRecovers() {
     RedisLockStore store = store(1, SHORT_WAIT);
     pair.cutReplication();
-    assertThat(failure(store.acquire(A, ALICE, "", LONG, false)).isTransient()).isTrue();
+    assertThat(failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))).isTransient())
+        .isTrue();
 
     pair.mendReplication();
 
-    assertThat(withRetries(store.acquire(A, ALICE, "", LONG, false))).isInstanceOf(Granted.class);
+    assertThat(withRetries(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
+        .isInstanceOf(Granted.class);
     assertThat(pair.replica().commandAsLong("EXISTS", "lock:a")).isEqualTo(1);
   }
 
   @Test
   void requiringTooManyReplicasFailsWithBothCounts() {
-    assertThat(failure(store(2, SHORT_WAIT).acquire(AB, ALICE, "", LONG, true)))
+    assertThat(failure(store(2, SHORT_WAIT).acquire(new AcquireRequest(AB, ALICE, "", LONG, true))))
         .hasMessageContaining("1 of 2 replicas");
   }
 
@@ -183,7 +189,10 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
   @Test
   void subMillisecondTimeoutIsRoundedUp() {
     pair.cutReplication();
-    assertThat(failure(store(1, Duration.ofNanos(1)).acquire(A, ALICE, "", LONG, false)))
+    assertThat(
+            failure(
+                store(1, Duration.ofNanos(1))
+                    .acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
         .hasMessageContaining("after 1 ms");
   }
 
@@ -193,7 +202,7 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     acquire(store(1, LONG_WAIT), A, ALICE);
     pair.cutReplication();
 
-    assertThat(failure(store.acquire(A, ALICE, "", LONG, false)).reason())
+    assertThat(failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))).reason())
         .isEqualTo(Reason.NOT_REPLICATED);
 
     assertThat(result(store.remaining(A, ALICE))).isPositive();
@@ -214,13 +223,18 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     pair.cutReplication();
 
     assertThat(
-            failure(store.transfer(A, ALICE, BOB, "", LONG, false).flatMap(Transfer::grant))
+            failure(
+                    store
+                        .transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false))
+                        .flatMap(Transfer::grant))
                 .reason())
         .isEqualTo(Reason.NOT_REPLICATED);
-    assertThat(result(store.release(A, BOB, Duration.ZERO))).isTrue();
+    assertThat(result(store.release(new ReleaseRequest(A, BOB, Duration.ZERO)))).isTrue();
     pair.mendReplication();
-    withRetries(store.acquire(A, ALICE, "", LONG, false));
-    assertThat(result(store(1, LONG_WAIT).transfer(A, ALICE, BOB, "", LONG, true)).released())
+    withRetries(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
+    assertThat(
+            result(store(1, LONG_WAIT).transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, true)))
+                .released())
         .isTrue();
     assertThat(result(store.remaining(A, BOB))).isPositive();
   }
@@ -232,9 +246,9 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     pair.cutReplication();
     CompletableFuture<Grant> grant = startBlockedGrant(store);
 
-    assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
+    assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
     assertThat(result(store.remaining(A, ALICE))).isPositive();
-    assertThat(result(store.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
 
     assertThat(grant).isNotDone();
     pair.mendReplication();
@@ -246,7 +260,8 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     RedisLockStore store = store(1, LONG_WAIT);
     pair.cutReplication();
     CompletableFuture<Grant> first = startBlockedGrant(store);
-    CompletableFuture<Grant> next = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> next =
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
     assertThat(result(store.inspect("key:0"))).isNotNull();
     assertThat(exists("lock:a")).isZero();
 
@@ -262,7 +277,7 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     pair.cutReplication();
     CompletableFuture<Grant> first = startBlockedGrant(store);
 
-    StoreFailure failure = failure(store.acquire(A, ALICE, "", LONG, false));
+    StoreFailure failure = failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(first).isCompletedExceptionally();
     assertThat(failure).hasMessageContaining("0 of 1 replicas");
@@ -277,7 +292,8 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     try (CommandRecorder recorder = CommandRecorder.of(pair.primary())) {
       List<CompletableFuture<Grant>> grants =
           IntStream.range(1, 100)
-              .mapToObj(i -> store.acquire(key(i), ALICE, "", LONG, false).toFuture())
+              .mapToObj(
+                  i -> store.acquire(new AcquireRequest(key(i), ALICE, "", LONG, false)).toFuture())
               .toList();
 
       pair.mendReplication();
@@ -298,8 +314,12 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     RedisLockStore store = store(1, LONG_WAIT);
     pair.cutReplication();
     CompletableFuture<Grant> first = startBlockedGrant(store);
-    store.acquire(A, ALICE, "", LONG, false).subscribe(grant -> {}, e -> {}).dispose();
-    CompletableFuture<Grant> next = store.acquire(B, BOB, "", LONG, false).toFuture();
+    store
+        .acquire(new AcquireRequest(A, ALICE, "", LONG, false))
+        .subscribe(grant -> {}, e -> {})
+        .dispose();
+    CompletableFuture<Grant> next =
+        store.acquire(new AcquireRequest(B, BOB, "", LONG, false)).toFuture();
 
     pair.mendReplication();
 
@@ -313,7 +333,8 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     RedisLockStore store = store(1, LONG_WAIT);
     pair.cutReplication();
     CompletableFuture<Grant> first = startBlockedGrant(store);
-    CompletableFuture<Grant> next = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> next =
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
     store.overdue(LONG);
     assertThat(next).isNotDone();
 
@@ -339,7 +360,8 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     RedisLockStore store = store(1, LONG_WAIT);
     pair.cutReplication();
     CompletableFuture<Grant> first = startBlockedGrant(store);
-    CompletableFuture<Grant> next = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> next =
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
 
     pair.primary().command("CLIENT", "KILL", "TYPE", "normal");
 
@@ -361,7 +383,8 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
             StoreFailure.class,
             failure -> assertThat(failure.reason()).isEqualTo(Reason.UNAVAILABLE));
     pair.mendReplication();
-    assertThat(withRetries(store.acquire(A, ALICE, "", LONG, false))).isInstanceOf(Granted.class);
+    assertThat(withRetries(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
+        .isInstanceOf(Granted.class);
   }
 
   @Test
@@ -370,7 +393,8 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
         closedAfterTest(RedisLockStore.builder(client, both()).replicas(1, LONG_WAIT).build());
     acquire(store, B, BOB);
     pair.cutReplication();
-    CompletableFuture<Grant> grant = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> grant =
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
     await().until(() -> blocked() == 1);
 
     pair.promote();
@@ -384,7 +408,8 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
         .isInstanceOfSatisfying(
             StoreFailure.class,
             failure -> assertThat(failure.reason()).isEqualTo(Reason.NOT_REPLICATED));
-    assertThat(withRetries(store.acquire(A, BOB, "", LONG, false))).isInstanceOf(Granted.class);
+    assertThat(withRetries(store.acquire(new AcquireRequest(A, BOB, "", LONG, false))))
+        .isInstanceOf(Granted.class);
   }
 
   @Test
@@ -403,14 +428,17 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     RedisLockStore store = store(1, LONG_WAIT);
     LockStore view = store.in(new Mode(1, fair));
     AtomicInteger wakeUps = new AtomicInteger();
-    Disposable waiter = view.wakeUps(key(0)).subscribe(any -> wakeUps.incrementAndGet());
-    assertThat(result(view.acquire(key(0), ALICE, "", LONG, false))).isInstanceOf(Granted.class);
+    Disposable waiter = view.wakeUps(key(0), null).subscribe(any -> wakeUps.incrementAndGet());
+    assertThat(result(view.acquire(new AcquireRequest(key(0), ALICE, "", LONG, false))))
+        .isInstanceOf(Granted.class);
     await().until(() -> result(store.health()).wakeUps().orElse(false));
     for (int i = 0; i < 80; i++) {
-      assertThat(result(view.acquire(key(0), BOB, "", LONG, false))).isInstanceOf(Busy.class);
+      assertThat(result(view.acquire(new AcquireRequest(key(0), BOB, "", LONG, false))))
+          .isInstanceOf(Busy.class);
       int before = wakeUps.get();
       pair.primary().command("DEL", "key:0");
-      assertThat(result(view.acquire(key(0), ALICE, "", LONG, false))).isInstanceOf(Granted.class);
+      assertThat(result(view.acquire(new AcquireRequest(key(0), ALICE, "", LONG, false))))
+          .isInstanceOf(Granted.class);
       await()
           .pollDelay(Duration.ZERO)
           .pollInterval(Duration.ofMillis(5))
@@ -425,13 +453,15 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     Mode fair = new Mode(1, true);
     String next = "%022d".formatted(1);
     LockStore other = storeOn(pair.primary()).in(fair);
-    result(other.acquire(key(0), ALICE, "", LONG, false));
+    result(other.acquire(new AcquireRequest(key(0), ALICE, "", LONG, false)));
     AtomicInteger wakeUps = new AtomicInteger();
-    Disposable waiter = store.wakeUps(key(0)).subscribe(any -> wakeUps.incrementAndGet());
+    Disposable waiter = store.wakeUps(key(0), null).subscribe(any -> wakeUps.incrementAndGet());
     await().until(() -> result(store.health()).wakeUps().orElse(false));
     for (int i = 0; i < 80; i++) {
-      result(other.acquire(key(0), next, "", LONG, false, new Turn(LONG, false)));
-      assertThat(result(store.in(fair).acquire(key(0), BOB, "", LONG, false)))
+      result(
+          other.acquire(
+              new AcquireRequest(key(0), next, "", LONG, false).withTurn(new Turn(LONG, false))));
+      assertThat(result(store.in(fair).acquire(new AcquireRequest(key(0), BOB, "", LONG, false))))
           .isInstanceOfSatisfying(Busy.class, busy -> assertThat(busy.ahead()).isOne());
       int before = wakeUps.get();
       result(other.leave(key(0), next));
@@ -439,7 +469,7 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
           .pollDelay(Duration.ZERO)
           .pollInterval(Duration.ofMillis(5))
           .until(() -> wakeUps.get() > before);
-      assertThat(result(store.in(fair).acquire(key(0), BOB, "", LONG, false)))
+      assertThat(result(store.in(fair).acquire(new AcquireRequest(key(0), BOB, "", LONG, false))))
           .isInstanceOfSatisfying(Busy.class, busy -> assertThat(busy.ahead()).isZero());
     }
     waiter.dispose();
@@ -504,7 +534,7 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     RedisLockStore store =
         closedAfterTest(RedisLockStore.builder(client, uri).replicas(1, SHORT_WAIT).build());
 
-    StoreFailure failure = failure(store.acquire(A, ALICE, "", LONG, false));
+    StoreFailure failure = failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(failure.reason()).isEqualTo(Reason.PERMISSION);
     assertThat(failure.isTransient()).isFalse();
@@ -517,7 +547,7 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     acquire(store, B, BOB);
     pair.primary().command("ACL", "SETUSER", "default", "-wait");
 
-    StoreFailure failure = failure(store.acquire(A, ALICE, "", LONG, false));
+    StoreFailure failure = failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(failure.reason()).isEqualTo(Reason.NOT_REPLICATED);
     assertThat(failure.isTransient()).isFalse();
@@ -543,7 +573,7 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
       RedisLockStore store =
           RedisLockStore.builder(client).replicas(1, Duration.ofSeconds(20)).build();
       for (int i = 0; i < 20; i++) {
-        assertThat(withRetries(store.acquire(key(i), ALICE, "", LONG, true)))
+        assertThat(withRetries(store.acquire(new AcquireRequest(key(i), ALICE, "", LONG, true))))
             .isInstanceOf(Granted.class);
       }
       SlotMigration migration =
@@ -553,17 +583,18 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
                   .filter(node -> node != cluster.ownerOf("key:0"))
                   .findFirst()
                   .orElseThrow());
-      assertThat(withRetries(store.release(key(0), ALICE, Duration.ZERO))).isTrue();
-      assertThat(withRetries(store.acquire(key(0), BOB, "", LONG, false)))
+      assertThat(withRetries(store.release(new ReleaseRequest(key(0), ALICE, Duration.ZERO))))
+          .isTrue();
+      assertThat(withRetries(store.acquire(new AcquireRequest(key(0), BOB, "", LONG, false))))
           .isInstanceOf(Granted.class);
       migration.finish();
-      assertThat(withRetries(store.acquire(key(0), BOB, "", LONG, false)))
+      assertThat(withRetries(store.acquire(new AcquireRequest(key(0), BOB, "", LONG, false))))
           .isInstanceOf(Granted.class);
 
       StoreFailure failure =
           failure(
               closedAfterTest(RedisLockStore.builder(client).replicas(2, SHORT_WAIT).build())
-                  .acquire(A, ALICE, "", LONG, false));
+                  .acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
       assertThat(failure).hasMessageContaining("1 of 2 replicas");
       store.close().block(TIMEOUT);
       client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
@@ -577,7 +608,11 @@ class ReplicaAcknowledgementTest extends ReplicaPairTestBase {
     CompletableFuture<Grant> first = startBlockedGrant(store);
     List<CompletableFuture<Grant>> grants =
         IntStream.range(0, 5_000)
-            .mapToObj(i -> store.acquire(A, "%022d".formatted(i), "", LONG, false).toFuture())
+            .mapToObj(
+                i ->
+                    store
+                        .acquire(new AcquireRequest(A, "%022d".formatted(i), "", LONG, false))
+                        .toFuture())
             .toList();
 
     store.close().block(TIMEOUT);

@@ -20,6 +20,8 @@ import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.primary.PrimaryTopology;
 import io.monolock.redis.support.SharedTimer;
 import io.monolock.redis.waiting.WakeUps;
+import io.monolock.store.StoreEvent.PrimaryChanged;
+import io.monolock.store.StoreEvent;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.RedisCluster;
 import io.monolock.test.RedisSentinels;
@@ -80,7 +82,7 @@ class RestartTest {
                     PrimaryTopology.ofUnknownUri(client, new WakeUps(), () -> GrantRules.DEFAULT)))
             .topology;
     get(topology.warmUp());
-    CompletableFuture<String> signal = topology.primaryChanges().asFlux().next().toFuture();
+    CompletableFuture<StoreEvent> signal = topology.events().asFlux().next().toFuture();
 
     server.kill();
 
@@ -126,7 +128,11 @@ class RestartTest {
     RedisLockStore store =
         lockers.store(RedisLockStore.create(lockers.client(), RedisURI.create(server.uri())));
     List<String> signals = new CopyOnWriteArrayList<>();
-    store.primaryChanges().subscribe(signals::add);
+    store
+        .events()
+        .ofType(PrimaryChanged.class)
+        .map(PrimaryChanged::primary)
+        .subscribe(signals::add);
     ReconnectingConnection main = store.topology.primaries().blockFirst(LIMIT);
 
     get(Commands.whenReady(main)).retire();

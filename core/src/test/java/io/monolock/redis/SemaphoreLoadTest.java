@@ -9,8 +9,11 @@ import io.lettuce.core.RedisURI;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.test.CommandProxy;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -53,7 +56,8 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
 
   private void acquireAll() {
     LockStore heavy = store.in(BUDGET).weighted(WEIGHT);
-    forAllHolders(i -> heavy.acquire(A, token(i), "", LONG, false).thenReturn(true));
+    forAllHolders(
+        i -> heavy.acquire(new AcquireRequest(A, token(i), "", LONG, false)).thenReturn(true));
     assertThat(server.commandAsLong("ZCARD", "lock:a:shared")).isEqualTo(HOLDERS * WEIGHT);
   }
 
@@ -73,8 +77,10 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
       result(observed.warmUp());
       LockStore heavy = observed.in(BUDGET).weighted(WEIGHT);
 
-      assertThat(forAllHolders(i -> heavy.extend(A, token(i), LONG))).containsOnly(true);
-      assertThat(forAllHolders(i -> heavy.release(A, token(i), Duration.ZERO))).containsOnly(true);
+      assertThat(forAllHolders(i -> heavy.extend(new ExtendRequest(A, token(i), LONG))))
+          .containsOnly(true);
+      assertThat(forAllHolders(i -> heavy.release(new ReleaseRequest(A, token(i), Duration.ZERO))))
+          .containsOnly(true);
     }
 
     assertThat(maxTokensPerScript).hasValueBetween(1, 3);
@@ -87,9 +93,11 @@ class SemaphoreLoadTest extends RedisStoreTestBase {
     LockStore unweighted = store.in(BUDGET);
     long before = calls(server, "evalsha");
 
-    assertThat(forAllHolders(i -> unweighted.extend(A, token(i), LONG))).containsOnly(true);
+    assertThat(forAllHolders(i -> unweighted.extend(new ExtendRequest(A, token(i), LONG))))
+        .containsOnly(true);
     long afterExtensions = calls(server, "evalsha");
-    assertThat(forAllHolders(i -> unweighted.release(A, token(i), Duration.ZERO)))
+    assertThat(
+            forAllHolders(i -> unweighted.release(new ReleaseRequest(A, token(i), Duration.ZERO))))
         .containsOnly(true);
 
     assertThat(afterExtensions - before).isGreaterThanOrEqualTo(HOLDERS / 3);

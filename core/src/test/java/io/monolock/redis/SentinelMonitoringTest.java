@@ -10,8 +10,10 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.event.command.CommandListener;
 import io.lettuce.core.event.command.CommandStartedEvent;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreEvent.PrimaryChanged;
 import io.monolock.test.RedisSentinels;
 import io.monolock.test.RedisServer;
 import java.net.URL;
@@ -34,7 +36,8 @@ class SentinelMonitoringTest {
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
     return store.acquire(
-        LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false);
+        new AcquireRequest(
+            LockKeys.of(key), RedisStoreTestBase.ALICE, "", Duration.ofHours(1), false));
   }
 
   @Test
@@ -44,7 +47,8 @@ class SentinelMonitoringTest {
     RedisLockStore store = lockers.store(RedisLockStore.create(lockers.client(), uri));
     get(acquire(store, "first"));
     RedisServer third = group.sentinels().get(2).server();
-    CompletableFuture<String> change = store.primaryChanges().next().toFuture();
+    CompletableFuture<String> change =
+        store.events().ofType(PrimaryChanged.class).map(PrimaryChanged::primary).next().toFuture();
     // Long enough for two polls, so the store has processed the reply to the first.
     await().during(Duration.ofSeconds(2)).atMost(LIMIT).until(() -> !change.isDone());
 

@@ -10,9 +10,12 @@ import io.monolock.redis.connection.ScriptCall;
 import io.monolock.redis.connection.Topology;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptRequest;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.RedisServer;
@@ -75,7 +78,7 @@ class ServerStatesTest extends RedisStoreTestBase {
         acquire(store, keys, BOB);
         await().until(() -> replica.commandAsLong("EXISTS", "lock:a") == 1);
         assertEachCallIsRefusedBy(replica, keys);
-        result(store.release(keys, BOB, Duration.ZERO));
+        result(store.release(new ReleaseRequest(keys, BOB, Duration.ZERO)));
         await().until(() -> replica.commandAsLong("EXISTS", "lock:a") == 0);
       }
     }
@@ -113,23 +116,33 @@ class ServerStatesTest extends RedisStoreTestBase {
   void outOfMemoryRejectsOnlyAcquisitions() {
     acquire(store, AB, ALICE);
     server.command("CONFIG", "SET", "maxmemory", "1");
-    assertThat(result(store.extend(AB, ALICE, LONG.multipliedBy(2)))).isTrue();
+    assertThat(result(store.extend(new ExtendRequest(AB, ALICE, LONG.multipliedBy(2))))).isTrue();
     assertThat(result(store.remaining(AB, ALICE))).isGreaterThan(LONG);
-    assertThat(result(store.extend(AB, BOB, LONG))).isFalse();
+    assertThat(result(store.extend(new ExtendRequest(AB, BOB, LONG)))).isFalse();
     assertThat(result(store.inspect("lock:a")).metadata()).contains("");
 
     for (boolean fenced : new boolean[] {false, true}) {
-      assertFailure(store.acquire(A, ALICE, "", LONG, fenced), Reason.SERVER_STATE, true);
-      assertFailure(store.acquire(AB, ALICE, "", LONG, fenced), Reason.SERVER_STATE, true);
+      assertFailure(
+          store.acquire(new AcquireRequest(A, ALICE, "", LONG, fenced)), Reason.SERVER_STATE, true);
+      assertFailure(
+          store.acquire(new AcquireRequest(AB, ALICE, "", LONG, fenced)),
+          Reason.SERVER_STATE,
+          true);
     }
     assertThat(server.commandAsLong("DBSIZE")).isEqualTo(2);
-    assertThat(result(store.transfer(AB, ALICE, BOB, "", LONG, true)).released()).isTrue();
-    assertThat(result(store.raiseFence(AB, BOB, 1))).isTrue();
+    assertThat(
+            result(store.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true))).released())
+        .isTrue();
+    assertThat(result(store.becomeMember().raiseFence(AB, BOB, 1))).isTrue();
 
-    assertThat(result(store.release(AB, BOB, Duration.ZERO))).isTrue();
+    assertThat(result(store.release(new ReleaseRequest(AB, BOB, Duration.ZERO)))).isTrue();
     for (boolean fenced : new boolean[] {false, true}) {
-      assertFailure(store.acquire(A, ALICE, "", LONG, fenced), Reason.SERVER_STATE, true);
-      assertFailure(store.acquire(AB, ALICE, "", LONG, fenced), Reason.SERVER_STATE, true);
+      assertFailure(
+          store.acquire(new AcquireRequest(A, ALICE, "", LONG, fenced)), Reason.SERVER_STATE, true);
+      assertFailure(
+          store.acquire(new AcquireRequest(AB, ALICE, "", LONG, fenced)),
+          Reason.SERVER_STATE,
+          true);
     }
     assertThat(server.commandAsLong("EXISTS", "lock:a", "lock:b")).isZero();
 
@@ -147,7 +160,7 @@ class ServerStatesTest extends RedisStoreTestBase {
       assertFailure(call, Reason.NOT_REPLICATED, true);
     }
     server.command("CONFIG", "SET", "min-replicas-to-write", "0");
-    assertThat(result(store.release(AB, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(store.release(new ReleaseRequest(AB, ALICE, Duration.ZERO)))).isTrue();
   }
 
   @Test
@@ -168,16 +181,20 @@ class ServerStatesTest extends RedisStoreTestBase {
   @Test
   void everyScriptIsResentAfterScriptFlush() {
     RedisLockStore flushedStore = store;
-    assertThat(afterFlush(flushedStore.acquire(AB, ALICE, "", LONG, true)))
+    assertThat(afterFlush(flushedStore.acquire(new AcquireRequest(AB, ALICE, "", LONG, true))))
         .isInstanceOf(Granted.class);
-    assertThat(afterFlush(flushedStore.acquire(AB, BOB, "", LONG, true))).isInstanceOf(Busy.class);
-    assertThat(afterFlush(flushedStore.extend(AB, ALICE, LONG))).isTrue();
+    assertThat(afterFlush(flushedStore.acquire(new AcquireRequest(AB, BOB, "", LONG, true))))
+        .isInstanceOf(Busy.class);
+    assertThat(afterFlush(flushedStore.extend(new ExtendRequest(AB, ALICE, LONG)))).isTrue();
     assertThat(afterFlush(flushedStore.remaining(AB, ALICE))).isPositive();
-    assertThat(afterFlush(flushedStore.raiseFence(AB, ALICE, 1))).isTrue();
-    assertThat(afterFlush(flushedStore.transfer(AB, ALICE, BOB, "", LONG, true)).released())
+    assertThat(afterFlush(flushedStore.becomeMember().raiseFence(AB, ALICE, 1))).isTrue();
+    assertThat(
+            afterFlush(flushedStore.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true)))
+                .released())
         .isTrue();
     assertThat(afterFlush(flushedStore.inspect("lock:a")).metadata()).contains("");
-    assertThat(afterFlush(flushedStore.release(AB, BOB, Duration.ZERO))).isTrue();
+    assertThat(afterFlush(flushedStore.release(new ReleaseRequest(AB, BOB, Duration.ZERO))))
+        .isTrue();
     assertThat(afterFlush(flushedStore.forceRelease("lock:a"))).isFalse();
   }
 
@@ -212,8 +229,10 @@ class ServerStatesTest extends RedisStoreTestBase {
         "+del",
         "+time");
     RedisLockStore restricted = storeOf("modest");
-    assertThat(result(restricted.acquire(AB, ALICE, "", LONG, true))).isInstanceOf(Granted.class);
-    assertThat(result(restricted.acquire(AB, BOB, "", LONG, true))).isInstanceOf(Busy.class);
+    assertThat(result(restricted.acquire(new AcquireRequest(AB, ALICE, "", LONG, true))))
+        .isInstanceOf(Granted.class);
+    assertThat(result(restricted.acquire(new AcquireRequest(AB, BOB, "", LONG, true))))
+        .isInstanceOf(Busy.class);
     for (Mono<?> call : exclusiveHolderCalls(restricted, AB)) {
       result(call);
     }
@@ -234,11 +253,20 @@ class ServerStatesTest extends RedisStoreTestBase {
     allow("reader", "~*", "+@all", "-set", "-pexpire", "-del");
     acquire(store, AB, ALICE);
     RedisLockStore reader = storeOf("reader");
-    assertFailure(reader.acquire(A, ALICE, "", LONG, false), Reason.PERMISSION, false);
-    assertFailure(reader.acquire(AB, ALICE, "", LONG, true), Reason.PERMISSION, false);
-    assertFailure(reader.extend(AB, ALICE, LONG.multipliedBy(2)), Reason.PERMISSION, false);
-    assertFailure(reader.release(AB, ALICE, Duration.ZERO), Reason.PERMISSION, false);
-    assertFailure(reader.transfer(AB, ALICE, BOB, "", LONG, true), Reason.PERMISSION, false);
+    assertFailure(
+        reader.acquire(new AcquireRequest(A, ALICE, "", LONG, false)), Reason.PERMISSION, false);
+    assertFailure(
+        reader.acquire(new AcquireRequest(AB, ALICE, "", LONG, true)), Reason.PERMISSION, false);
+    assertFailure(
+        reader.extend(new ExtendRequest(AB, ALICE, LONG.multipliedBy(2))),
+        Reason.PERMISSION,
+        false);
+    assertFailure(
+        reader.release(new ReleaseRequest(AB, ALICE, Duration.ZERO)), Reason.PERMISSION, false);
+    assertFailure(
+        reader.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true)),
+        Reason.PERMISSION,
+        false);
     assertThat(server.commandAsLong("DBSIZE")).isEqualTo(2);
   }
 
@@ -246,10 +274,14 @@ class ServerStatesTest extends RedisStoreTestBase {
   void deniedFenceKeyLeavesLockKeysUntouched() {
     allow("unfenced", "~lock:a", "~lock:b", "+@all");
     RedisLockStore unfenced = storeOf("unfenced");
-    assertFailure(unfenced.acquire(AB, ALICE, "", LONG, true), Reason.PERMISSION, false);
+    assertFailure(
+        unfenced.acquire(new AcquireRequest(AB, ALICE, "", LONG, true)), Reason.PERMISSION, false);
     assertThat(server.commandAsLong("DBSIZE")).isZero();
     acquire(unfenced, AB, ALICE);
-    assertFailure(unfenced.transfer(AB, ALICE, BOB, "", LONG, true), Reason.PERMISSION, false);
+    assertFailure(
+        unfenced.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true)),
+        Reason.PERMISSION,
+        false);
     assertThat(result(unfenced.remaining(AB, ALICE))).isPositive();
     assertThat(server.commandAsLong("DBSIZE")).isEqualTo(2);
   }

@@ -5,12 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.RedisURI;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
 import io.monolock.test.RedisExtension;
@@ -47,7 +50,7 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   }
 
   private void share(LockKeys keys, String token, String metadata) {
-    assertThat(result(shared.acquire(keys, token, metadata, LONG, false)))
+    assertThat(result(shared.acquire(new AcquireRequest(keys, token, metadata, LONG, false))))
         .isInstanceOf(Granted.class);
   }
 
@@ -72,8 +75,8 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
     for (String key : keys()) {
       assertThat(server.commandAsLong("PTTL", key)).as(key).isBetween(40_000L, 60_000L);
     }
-    result(shared.release(A, BOB, Duration.ZERO));
-    result(shared.release(AB, ALICE, Duration.ZERO));
+    result(shared.release(new ReleaseRequest(A, BOB, Duration.ZERO)));
+    result(shared.release(new ReleaseRequest(AB, ALICE, Duration.ZERO)));
     assertThat(keys()).isEmpty();
   }
 
@@ -82,13 +85,13 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
     share(A, ALICE, "");
     String value = server.commandAsString("GET", "lock:a");
     share(A, BOB, "");
-    result(shared.release(A, ALICE, Duration.ZERO));
+    result(shared.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     assertThat(server.commandAsString("GET", "lock:a")).isEqualTo(value);
   }
 
   @Test
   void fenceKeyEndsWithMarkerValue() {
-    result(shared.acquire(A, ALICE, "", LONG, true));
+    result(shared.acquire(new AcquireRequest(A, ALICE, "", LONG, true)));
     assertThat(server.commandAsString("GET", "lock:a:fence"))
         .endsWith(" " + server.commandAsString("GET", "lock:a"));
   }
@@ -99,7 +102,7 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
         closedAfterTest(
             RedisLockStore.builder(client, RedisURI.create(server.uri())).keyPrefix("my:").build());
     LockStore view = prefixed.in(new Mode(3, false));
-    result(view.acquire(A, ALICE, "Alice", LONG, false));
+    result(view.acquire(new AcquireRequest(A, ALICE, "Alice", LONG, false)));
     assertThat(keys()).containsExactly("my:lock:a", "my:lock:a:about", "my:lock:a:shared");
     assertThat(result(prefixed.holders("lock:a").single()).metadata()).contains("Alice");
     assertThat(result(prefixed.forceRelease("lock:a"))).isTrue();
@@ -110,12 +113,12 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   void evictedHoldersLoseLockButKeyStaysBusy() {
     share(A, ALICE, "");
     server.command("DEL", "lock:a:shared");
-    assertThat(result(shared.extend(A, ALICE, LONG))).isFalse();
-    assertThat(result(shared.release(A, ALICE, Duration.ZERO))).isFalse();
+    assertThat(result(shared.extend(new ExtendRequest(A, ALICE, LONG)))).isFalse();
+    assertThat(result(shared.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isFalse();
     assertThat(acquire(store, A, BOB)).isInstanceOf(Busy.class);
     assertThat(result(store.inspect("lock:a"))).returns(true, Holder::isLock);
     share(A, ALICE, "");
-    assertThat(result(shared.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(shared.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
     assertThat(acquire(store, A, BOB)).isInstanceOf(Busy.class);
   }
 
@@ -136,7 +139,7 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   @ParameterizedTest
   @ValueSource(strings = {"lock:a:shared", "lock:a:about"})
   void recreatedAuxiliaryKeyExpiresWithLockKey(String evicted) {
-    result(shared.acquire(A, ALICE, "", LONG.multipliedBy(2), false));
+    result(shared.acquire(new AcquireRequest(A, ALICE, "", LONG.multipliedBy(2), false)));
     evict(evicted);
     share(A, BOB, "");
     assertAllKeysLiveAsLongAs(LONG.multipliedBy(2));
@@ -145,10 +148,12 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   @Test
   void metadataRecreatedByTransferExpiresWithLockKey() {
     LockStore permits = store.in(new Mode(2, false));
-    result(permits.acquire(A, ALICE, "", LONG.multipliedBy(2), false));
-    result(permits.acquire(A, BOB, "", LONG, false));
+    result(permits.acquire(new AcquireRequest(A, ALICE, "", LONG.multipliedBy(2), false)));
+    result(permits.acquire(new AcquireRequest(A, BOB, "", LONG, false)));
     evict("lock:a:about");
-    assertThat(result(permits.transfer(A, BOB, CAROL, "", LONG, false)).released()).isTrue();
+    assertThat(
+            result(permits.transfer(BOB, new AcquireRequest(A, CAROL, "", LONG, false))).released())
+        .isTrue();
     assertAllKeysLiveAsLongAs(LONG.multipliedBy(2));
   }
 
@@ -156,27 +161,30 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   void holdersAreNotRevivedAfterKeyIsDeletedOrOverwritten() {
     share(A, ALICE, "Alice");
     server.command("DEL", "lock:a");
-    assertThat(result(shared.extend(A, ALICE, LONG))).isFalse();
+    assertThat(result(shared.extend(new ExtendRequest(A, ALICE, LONG)))).isFalse();
     share(A, BOB, "");
     assertThat(result(shared.remaining(A, ALICE))).isZero();
     assertThat(server.commandAsLong("ZCARD", "lock:a:shared")).isOne();
     assertThat(server.commandAsLong("HLEN", "lock:a:about")).isOne();
 
     server.command("SET", "lock:a", "another value");
-    assertThat(result(shared.extend(A, BOB, LONG))).isFalse();
-    assertThat(result(shared.release(A, BOB, Duration.ZERO))).isFalse();
+    assertThat(result(shared.extend(new ExtendRequest(A, BOB, LONG)))).isFalse();
+    assertThat(result(shared.release(new ReleaseRequest(A, BOB, Duration.ZERO)))).isFalse();
     assertThat(server.commandAsString("GET", "lock:a")).isEqualTo("another value");
   }
 
   @Test
   void upgradeToExclusiveIsMisuseWithAndWithoutWaiters() {
     share(A, ALICE, "");
-    Disposable waiter = store.wakeUps(A).subscribe();
+    Disposable waiter = store.wakeUps(A, null).subscribe();
 
-    assertThat(failure(store.acquire(A, ALICE, "", LONG, false)).reason()).isEqualTo(Reason.MISUSE);
+    assertThat(failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))).reason())
+        .isEqualTo(Reason.MISUSE);
     await().until(() -> result(store.health()).wakeUps().orElse(false));
-    assertThat(failure(store.acquire(A, ALICE, "", LONG, false)).reason()).isEqualTo(Reason.MISUSE);
-    assertThat(result(store.acquire(A, BOB, "", LONG, false))).isInstanceOf(Busy.class);
+    assertThat(failure(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false))).reason())
+        .isEqualTo(Reason.MISUSE);
+    assertThat(result(store.acquire(new AcquireRequest(A, BOB, "", LONG, false))))
+        .isInstanceOf(Busy.class);
     waiter.dispose();
   }
 
@@ -184,7 +192,7 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   void applicationDataAtAuxiliaryKeyIsLeftAlone() {
     for (String data : List.of("lock:b:shared", "lock:b:about")) {
       server.command("HSET", data, "order", "42");
-      assertThat(failure(shared.acquire(AB, ALICE, "", LONG, false)).reason())
+      assertThat(failure(shared.acquire(new AcquireRequest(AB, ALICE, "", LONG, false))).reason())
           .isEqualTo(Reason.MISUSE);
       assertThat(keys()).containsExactly(data);
       server.command("DEL", data);
@@ -196,10 +204,10 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
     for (String name : List.of("lock:b:shared", "lock:b:about")) {
       LockKeys other = LockKeys.of(name);
       acquire(store, other, BOB);
-      assertThat(failure(shared.acquire(AB, ALICE, "", LONG, false)).reason())
+      assertThat(failure(shared.acquire(new AcquireRequest(AB, ALICE, "", LONG, false))).reason())
           .isEqualTo(Reason.MISUSE);
       assertThat(keys()).containsExactly(name);
-      assertThat(result(store.release(other, BOB, Duration.ZERO))).isTrue();
+      assertThat(result(store.release(new ReleaseRequest(other, BOB, Duration.ZERO)))).isTrue();
     }
   }
 
@@ -208,13 +216,13 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
     server.command("RPUSH", "lock:b", "element");
     for (Mono<?> call :
         List.of(
-            shared.acquire(AB, ALICE, "", LONG, false),
-            shared.extend(B, ALICE, LONG),
+            shared.acquire(new AcquireRequest(AB, ALICE, "", LONG, false)),
+            shared.extend(new ExtendRequest(B, ALICE, LONG)),
             shared.remaining(B, ALICE),
-            shared.release(B, ALICE, Duration.ZERO),
+            shared.release(new ReleaseRequest(B, ALICE, Duration.ZERO)),
             store
                 .in(new Mode(2, false))
-                .transfer(B, ALICE, BOB, "", LONG, false)
+                .transfer(ALICE, new AcquireRequest(B, BOB, "", LONG, false))
                 .flatMap(Transfer::grant))) {
       assertThat(failure(call).reason()).isEqualTo(Reason.MISUSE);
     }
@@ -224,13 +232,13 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   @Test
   void outOfMemoryRejectsNewHoldersButAllowsExtendAndRelease() {
     share(A, ALICE, "");
-    result(shared.extend(A, ALICE, LONG));
+    result(shared.extend(new ExtendRequest(A, ALICE, LONG)));
     server.command("CONFIG", "SET", "maxmemory", "1");
     try {
-      assertThat(failure(shared.acquire(A, BOB, "", LONG, false)).reason())
+      assertThat(failure(shared.acquire(new AcquireRequest(A, BOB, "", LONG, false))).reason())
           .isEqualTo(Reason.SERVER_STATE);
-      assertThat(result(shared.extend(A, ALICE, LONG.multipliedBy(2)))).isTrue();
-      assertThat(result(shared.release(A, ALICE, Duration.ZERO))).isTrue();
+      assertThat(result(shared.extend(new ExtendRequest(A, ALICE, LONG.multipliedBy(2))))).isTrue();
+      assertThat(result(shared.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
     } finally {
       server.command("CONFIG", "SET", "maxmemory", "0");
     }
@@ -240,21 +248,23 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   @Test
   void releasedPermitWakesWaiter() {
     LockStore permits = store.in(new Mode(2, false));
-    result(permits.acquire(A, ALICE, "", LONG, false));
-    result(permits.acquire(A, BOB, "", LONG.multipliedBy(2), false));
+    result(permits.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
+    result(permits.acquire(new AcquireRequest(A, BOB, "", LONG.multipliedBy(2), false)));
     RedisLockStore other = storeOn(server);
     LockStore waiting = other.in(new Mode(2, false));
     List<LockKeys> wakeUps = new CopyOnWriteArrayList<>();
-    Disposable waiter = waiting.wakeUps(A).subscribe(wakeUps::add);
+    Disposable waiter = waiting.wakeUps(A, null).subscribe(wakeUps::add);
     await().until(() -> !wakeUps.isEmpty()); // the connection is now tracked
-    assertThat(result(waiting.acquire(A, CAROL, "", LONG, false))).isInstanceOf(Busy.class);
+    assertThat(result(waiting.acquire(new AcquireRequest(A, CAROL, "", LONG, false))))
+        .isInstanceOf(Busy.class);
     wakeUps.clear();
 
     // This release does not change the lock key itself.
-    assertThat(result(permits.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(permits.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
 
     await().until(() -> !wakeUps.isEmpty());
-    assertThat(result(waiting.acquire(A, CAROL, "", LONG, false))).isInstanceOf(Granted.class);
+    assertThat(result(waiting.acquire(new AcquireRequest(A, CAROL, "", LONG, false))))
+        .isInstanceOf(Granted.class);
     waiter.dispose();
   }
 
@@ -273,10 +283,10 @@ class SharedLockLayoutTest extends RedisStoreTestBase {
   @Test
   void uncontendedExclusiveLockRunsNoExtraCommands() {
     acquire(store, A, ALICE);
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     server.command("CONFIG", "RESETSTAT");
     acquire(store, A, ALICE);
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     List<String> calls =
         server
             .commandAsString("INFO", "commandstats")

@@ -7,6 +7,8 @@ import static org.awaitility.Awaitility.await;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.connection.PipelinedConnection;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
@@ -52,7 +54,7 @@ class SilenceDetectionTest extends RedisStoreTestBase {
 
   private CompletableFuture<Boolean> sendCallWithoutReply() {
     proxy.holdReply(1);
-    return store.extend(A, ALICE, LONG).toFuture();
+    return store.extend(new ExtendRequest(A, ALICE, LONG)).toFuture();
   }
 
   private static void assertLost(CompletableFuture<?> call) {
@@ -114,7 +116,8 @@ class SilenceDetectionTest extends RedisStoreTestBase {
               store.remaining(A, ALICE).subscribe(any -> {}, e -> {});
               return proxy.accepted() == 2;
             });
-    CompletableFuture<Grant> call = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> call =
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
     await().during(LIMIT.dividedBy(2)).until(() -> !call.isDone());
     await()
         .until(
@@ -123,12 +126,12 @@ class SilenceDetectionTest extends RedisStoreTestBase {
               return call.isDone();
             });
     proxy.blackHole(false);
-    await().ignoreExceptions().until(() -> result(store.extend(A, ALICE, LONG)));
+    await().ignoreExceptions().until(() -> result(store.extend(new ExtendRequest(A, ALICE, LONG))));
   }
 
   private List<Object> subscribeToWakeUps() {
     List<Object> notifications = new CopyOnWriteArrayList<>();
-    store.wakeUps(A).subscribe(notifications::add, notifications::add);
+    store.wakeUps(A, null).subscribe(notifications::add, notifications::add);
     await().until(() -> notifications.size() == 1);
     return notifications;
   }
@@ -137,11 +140,12 @@ class SilenceDetectionTest extends RedisStoreTestBase {
   void silentTrackedConnectionIsReplacedWhileOtherReplies() {
     List<Object> notifications = subscribeToWakeUps();
     proxy.holdReply(1);
-    CompletableFuture<Grant> attempt = store.acquire(A, BOB, "", LONG, false).toFuture();
+    CompletableFuture<Grant> attempt =
+        store.acquire(new AcquireRequest(A, BOB, "", LONG, false)).toFuture();
     await()
         .until(
             () -> {
-              assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
+              assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
               store.overdue(LIMIT);
               return attempt.isDone();
             });
@@ -162,7 +166,7 @@ class SilenceDetectionTest extends RedisStoreTestBase {
               return call.isDone();
             });
     assertLost(call);
-    assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
+    assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
     assertThat(proxy.accepted()).isEqualTo(3);
     assertThat(notifications).doesNotHaveAnyElementsOfTypes(Throwable.class);
   }
@@ -173,7 +177,8 @@ class SilenceDetectionTest extends RedisStoreTestBase {
     RedisLockStore blocking = RedisLockStore.create(client);
     long accepted = proxy.accepted();
     proxy.blackHole(true);
-    CompletableFuture<?> call = blocking.acquire(A, BOB, "", LONG, false).toFuture();
+    CompletableFuture<?> call =
+        blocking.acquire(new AcquireRequest(A, BOB, "", LONG, false)).toFuture();
 
     await().until(() -> proxy.accepted() > accepted);
 

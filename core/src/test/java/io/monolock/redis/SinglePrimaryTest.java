@@ -10,8 +10,10 @@ import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.StoreEvent.PrimaryChanged;
 import io.monolock.store.StoreFailure;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.HeldReplies;
@@ -46,7 +48,12 @@ class SinglePrimaryTest {
   private final List<String> changes = new CopyOnWriteArrayList<>();
 
   private RedisLockStore started(RedisLockStore store) {
-    lockers.store(store).primaryChanges().subscribe(changes::add);
+    lockers
+        .store(store)
+        .events()
+        .ofType(PrimaryChanged.class)
+        .map(PrimaryChanged::primary)
+        .subscribe(changes::add);
     get(store.warmUp());
     assertThat(get(acquire(store, "first"))).isInstanceOf(Grant.Granted.class);
     return store;
@@ -59,7 +66,8 @@ class SinglePrimaryTest {
   }
 
   private static Mono<Grant> acquire(RedisLockStore store, String key) {
-    return store.acquire(LockKeys.of(key), RedisStoreTestBase.ALICE, "", OPTIONS.ttl(), false);
+    return store.acquire(
+        new AcquireRequest(LockKeys.of(key), RedisStoreTestBase.ALICE, "", OPTIONS.ttl(), false));
   }
 
   private void assertMoved(RedisLockStore store) {
@@ -176,7 +184,7 @@ class SinglePrimaryTest {
         started(RedisLockStore.create(lockers.client(), RedisURI.create(proxy.uri())));
 
     proxy.leadTo(promoted);
-    Disposable waiter = store.wakeUps(LockKeys.of("other")).subscribe();
+    Disposable waiter = store.wakeUps(LockKeys.of("other"), null).subscribe();
 
     assertMoved(store);
     waiter.dispose();

@@ -4,11 +4,14 @@ package io.monolock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
@@ -87,20 +90,28 @@ class StoreEquivalenceTest extends RedisStoreTestBase {
       String key = keys.asList().get(0);
       boolean isTransfer = !token.equals(other);
       return switch (kind) {
-        case 0, 1, 2, 3, 4 -> outcome(store.acquire(keys, token, metadata, ttl, isFenced));
-        case 5, 6, 7, 8 -> outcome(store.acquire(keys, token, metadata, ttl, isFenced, turn));
-        case 9 -> outcome(store.extend(keys, token, ttl));
-        case 10, 11 -> outcome(store.release(keys, token, Duration.ZERO));
-        case 12 -> outcome(store.release(keys, token, ttl));
+        case 0, 1, 2, 3, 4 ->
+            outcome(store.acquire(new AcquireRequest(keys, token, metadata, ttl, isFenced)));
+        case 5, 6, 7, 8 ->
+            outcome(
+                store.acquire(
+                    new AcquireRequest(keys, token, metadata, ttl, isFenced).withTurn(turn)));
+        case 9 -> outcome(store.extend(new ExtendRequest(keys, token, ttl)));
+        case 10, 11 -> outcome(store.release(new ReleaseRequest(keys, token, Duration.ZERO)));
+        case 12 -> outcome(store.release(new ReleaseRequest(keys, token, ttl)));
         case 13 -> outcome(store.remaining(keys, token));
         case 14 ->
             isTransfer
-                ? outcome(store.transfer(keys, token, other, metadata, ttl, false))
+                ? outcome(
+                    store.transfer(token, new AcquireRequest(keys, other, metadata, ttl, false)))
                 : outcome(
                     store.inspect(key).map(Holder::remaining).defaultIfEmpty(Optional.empty()));
         case 15 ->
             isTransfer
-                ? outcome(store.transfer(keys, token, other, metadata, ttl, false, turn))
+                ? outcome(
+                    store.transfer(
+                        token,
+                        new AcquireRequest(keys, other, metadata, ttl, false).withTurn(turn)))
                 : outcome(store.leave(keys, token));
         case 16 -> outcome(store.holders(key).collectList());
         default ->

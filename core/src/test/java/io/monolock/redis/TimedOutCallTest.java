@@ -9,8 +9,10 @@ import static org.awaitility.Awaitility.await;
 import io.lettuce.core.RedisURI;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.test.FaultProxy;
 import io.monolock.test.HeldReplies;
@@ -49,7 +51,8 @@ class TimedOutCallTest {
 
   private static void assertLateReleaseFailsAsTransient(RedisLockStore store, FaultProxy proxy) {
     HeldReplies rejection = proxy.holdReplies();
-    CompletableFuture<Boolean> release = store.release(KEY, TOKEN, Duration.ZERO).toFuture();
+    CompletableFuture<Boolean> release =
+        store.release(new ReleaseRequest(KEY, TOKEN, Duration.ZERO)).toFuture();
     await().atMost(LIMIT).until(rejection::isHolding);
 
     store.resends.onTimeout(Duration.ZERO); // Unlike overdue, this keeps the silent connection.
@@ -66,13 +69,13 @@ class TimedOutCallTest {
   void releaseIsNotResentAfterScriptCacheMiss() {
     FaultProxy proxy = lockers.closing(FaultProxy.before(server));
     RedisLockStore store = storeBehind(proxy);
-    get(store.acquire(KEY, TOKEN, "", TTL, false));
+    get(store.acquire(new AcquireRequest(KEY, TOKEN, "", TTL, false)));
     server.command("SCRIPT", "FLUSH");
 
     assertLateReleaseFailsAsTransient(store, proxy);
 
     assertThat(get(store.remaining(KEY, TOKEN))).isPositive();
-    assertThat(get(store.release(KEY, TOKEN, Duration.ZERO))).isTrue();
+    assertThat(get(store.release(new ReleaseRequest(KEY, TOKEN, Duration.ZERO)))).isTrue();
   }
 
   @Test
@@ -80,7 +83,7 @@ class TimedOutCallTest {
   void releaseIsNotRedirected() {
     RedisCluster cluster = lockers.closing(RedisCluster.startBehindProxies());
     RedisLockStore store = lockers.store(RedisLockStore.create(lockers.client(cluster)));
-    get(store.acquire(KEY, TOKEN, "", TTL, false));
+    get(store.acquire(new AcquireRequest(KEY, TOKEN, "", TTL, false)));
     ServerNode source = cluster.ownerOf("a");
     cluster.migrate(
         cluster.slotOf("a"),

@@ -13,7 +13,6 @@ import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.LockKeys;
-import io.monolock.store.WaiterToken;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -82,8 +81,7 @@ class UnsuccessfulWakeUpsTest {
     WakeUps wakeUps = new WakeUps();
     AtomicInteger woken = new AtomicInteger();
     wakeUps
-        .of(LockKeys.of("order:1"), new String[] {"order:1"}, () -> false)
-        .contextWrite(WaiterToken.context(RedisStoreTestBase.BOB))
+        .of(LockKeys.of("order:1"), RedisStoreTestBase.BOB, new String[] {"order:1"}, () -> false)
         .subscribe(any -> woken.incrementAndGet());
 
     wakeUps.onInvalidated("order:1");
@@ -98,7 +96,7 @@ class UnsuccessfulWakeUpsTest {
     LockKeys keys = LockKeys.of("order:1");
     AtomicInteger woken = new AtomicInteger();
     wakeUps
-        .of(keys, new String[] {"order:1"}, () -> false)
+        .of(keys, null, new String[] {"order:1"}, () -> false)
         .subscribe(any -> woken.incrementAndGet());
 
     for (int i = 0; i < 1_000; i++) {

@@ -8,6 +8,7 @@ import io.lettuce.core.RedisURI;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import io.monolock.store.StoreProblem.Reason;
@@ -57,7 +58,7 @@ class UnsupportedRedisTest extends RedisStoreTestBase {
 
   @Test
   void firstAcquireIsRejectedAndWritesNothing() {
-    assertRejected(store.acquire(A, ALICE, "", LONG, false));
+    assertRejected(store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(server.command("KEYS", "*")).isEqualTo(List.of());
   }
@@ -76,7 +77,7 @@ class UnsupportedRedisTest extends RedisStoreTestBase {
   void serverWithDisabledBasicCommandIsRejected(String command) {
     try (RedisServer hardened =
         RedisServer.builder().config("rename-command", command + " \"\"").start()) {
-      assertRejected(storeOn(hardened).acquire(A, ALICE, "", LONG, false));
+      assertRejected(storeOn(hardened).acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
       assertThat(hardened.command("KEYS", "*")).isEqualTo(List.of());
     }
@@ -89,7 +90,7 @@ class UnsupportedRedisTest extends RedisStoreTestBase {
       RedisLockStore replicated =
           RedisLockStore.builder(client, RedisURI.create(managed.uri())).replicas(1, LONG).build();
 
-      assertThat(failure(replicated.acquire(A, ALICE, "", LONG, false)))
+      assertThat(failure(replicated.acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
           .hasMessageContainingAll("does not offer WAIT", "monolock.replicas.count")
           .hasMessageNotContaining("6.2")
           .matches(refused -> !refused.isTransient());

@@ -13,16 +13,19 @@ import io.lettuce.core.protocol.ProtocolVersion;
 import io.monolock.redis.connection.ClientTracking;
 import io.monolock.redis.connection.ConnectionFactory;
 import io.monolock.redis.connection.PipelinedConnection;
-import io.monolock.redis.connection.PrimaryChanges;
+import io.monolock.redis.connection.StoreEvents;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.waiting.WakeUps;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Turn;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.CommandRecorder;
@@ -96,7 +99,7 @@ class WakeUpsTest extends RedisStoreTestBase {
       Thread subscribing = Thread.currentThread();
       this.subscription =
           store
-              .wakeUps(keys)
+              .wakeUps(keys, null)
               .subscribe(
                   hint -> {
                     if (Thread.currentThread().equals(subscribing)) {
@@ -182,7 +185,7 @@ class WakeUpsTest extends RedisStoreTestBase {
     acquire(store, A, ALICE);
     Waiter waiter = refusedWaiter(A);
 
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
 
     waiter.awaitNotified(1);
     assertThat(waiter.attempt()).isInstanceOf(Granted.class);
@@ -234,10 +237,10 @@ class WakeUpsTest extends RedisStoreTestBase {
     acquire(store, A, ALICE);
     Waiter waiter = refusedWaiter(A);
 
-    result(store.extend(A, ALICE, LONG.multipliedBy(2)));
+    result(store.extend(new ExtendRequest(A, ALICE, LONG.multipliedBy(2))));
     waiter.awaitNotified(1);
     assertThat(waiter.attempt()).isInstanceOf(Busy.class);
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
 
     waiter.awaitNotified(2);
   }
@@ -259,7 +262,7 @@ class WakeUpsTest extends RedisStoreTestBase {
     Waiter waiterAb = refusedWaiter(AB);
     Waiter waiterB = new Waiter(store, B);
 
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
 
     waiterA.awaitNotified(1);
     waiterAb.awaitNotified(1);
@@ -271,8 +274,9 @@ class WakeUpsTest extends RedisStoreTestBase {
     acquire(store, B, ALICE);
     for (boolean fenced : new boolean[] {false, true}) {
       Waiter waiter = refusedWaiter(AB);
-      assertThat(result(store.acquire(AB, BOB, "", LONG, fenced))).isInstanceOf(Busy.class);
-      result(store.release(B, ALICE, Duration.ZERO));
+      assertThat(result(store.acquire(new AcquireRequest(AB, BOB, "", LONG, fenced))))
+          .isInstanceOf(Busy.class);
+      result(store.release(new ReleaseRequest(B, ALICE, Duration.ZERO)));
       waiter.awaitNotified(1);
       acquire(store, B, ALICE);
     }
@@ -284,7 +288,7 @@ class WakeUpsTest extends RedisStoreTestBase {
     Waiter one = refusedWaiter(A);
     Waiter other = new Waiter(store, LockKeys.of("lock:a"));
 
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
 
     one.awaitNotified(1);
     other.awaitNotified(1);
@@ -297,7 +301,7 @@ class WakeUpsTest extends RedisStoreTestBase {
     assertThat(acquire(store, AB, BOB)).isInstanceOf(Busy.class);
     waiter.subscription.dispose();
     assertThat(waiter.attempt()).isInstanceOf(Busy.class);
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
 
     List<String> connections = scripts().stream().map(RecordedCommand::connection).toList();
     String tracked = trackedConnection();
@@ -312,9 +316,9 @@ class WakeUpsTest extends RedisStoreTestBase {
     for (int i = 0; i < 100; i++) {
       acquire(store, A, ALICE);
       acquire(store, A, BOB);
-      result(store.extend(A, ALICE, LONG));
+      result(store.extend(new ExtendRequest(A, ALICE, LONG)));
       assertThat(trackedKeys()).isZero();
-      result(store.release(A, ALICE, Duration.ZERO));
+      result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     }
     assertThat(info("clients", "tracking_clients")).isOne();
   }
@@ -324,11 +328,12 @@ class WakeUpsTest extends RedisStoreTestBase {
     acquire(store, A, ALICE);
     HeldReplies handshake = proxy.holdReplies();
     Waiter waiter = new Waiter(store, A);
-    CompletableFuture<Grant> early = store.acquire(A, BOB, "", LONG, false).toFuture();
+    CompletableFuture<Grant> early =
+        store.acquire(new AcquireRequest(A, BOB, "", LONG, false)).toFuture();
     handshake.close();
 
     assertThat(early).succeedsWithin(TIMEOUT).isInstanceOf(Busy.class);
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
 
     waiter.awaitNotified(1);
     assertThat(waiter.attempt()).isInstanceOf(Granted.class);
@@ -347,7 +352,7 @@ class WakeUpsTest extends RedisStoreTestBase {
         .pollInterval(Duration.ofMillis(2))
         .until(
             () -> {
-              attempts.add(store.acquire(A, BOB, "", LONG, false).toFuture());
+              attempts.add(store.acquire(new AcquireRequest(A, BOB, "", LONG, false)).toFuture());
               return !waiter.notifications.isEmpty();
             });
     assertThat(waiter.attempt()).isInstanceOf(Busy.class);
@@ -380,7 +385,7 @@ class WakeUpsTest extends RedisStoreTestBase {
     other.awaitNotified(1);
     assertThat(trackedConnection()).isNotEqualTo(lost);
     await().ignoreExceptions().until(() -> waiter.attempt() instanceof Busy);
-    result(store.release(A, ALICE, Duration.ZERO));
+    result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     waiter.awaitNotified(2);
     other.assertNotifiedNoMoreThan(1);
   }
@@ -455,8 +460,8 @@ class WakeUpsTest extends RedisStoreTestBase {
         .flatMap(
             keys ->
                 store
-                    .acquire(keys, ALICE, "", LONG, false)
-                    .then(store.acquire(keys, BOB, "", LONG, false)),
+                    .acquire(new AcquireRequest(keys, ALICE, "", LONG, false))
+                    .then(store.acquire(new AcquireRequest(keys, BOB, "", LONG, false))),
             64)
         .blockLast(LONG);
     assertThat(trackedKeys()).isZero();
@@ -464,11 +469,12 @@ class WakeUpsTest extends RedisStoreTestBase {
 
   private Mono<Grant> waitAndLeave(LockKeys keys) {
     return Mono.using(
-        () -> store.wakeUps(keys).subscribe(),
+        () -> store.wakeUps(keys, null).subscribe(),
         waiting ->
             store
-                .acquire(LockKeys.of(keys.asList().get(0)), ALICE, "", LONG, false)
-                .then(store.acquire(keys, BOB, "", LONG, false)),
+                .acquire(
+                    new AcquireRequest(LockKeys.of(keys.asList().get(0)), ALICE, "", LONG, false))
+                .then(store.acquire(new AcquireRequest(keys, BOB, "", LONG, false))),
         Disposable::dispose);
   }
 
@@ -479,7 +485,7 @@ class WakeUpsTest extends RedisStoreTestBase {
     AtomicInteger notified = new AtomicInteger();
     Disposable waiter =
         wakeUps
-            .of(A, new String[] {"lock:a"}, () -> false)
+            .of(A, null, new String[] {"lock:a"}, () -> false)
             .subscribe(any -> notified.incrementAndGet());
     ClientTracking tracking = new ClientTracking(wakeUps, () -> {});
 
@@ -506,7 +512,7 @@ class WakeUpsTest extends RedisStoreTestBase {
             notifications.add(keys);
           }
         };
-    wakeUps.of(AB, new String[] {"lock:a", "lock:b"}, () -> false).subscribe(slow);
+    wakeUps.of(AB, null, new String[] {"lock:a", "lock:b"}, () -> false).subscribe(slow);
     wakeUps.onInvalidated("lock:a");
     wakeUps.onAllInvalidated();
     assertThat(notifications).isEmpty();
@@ -528,7 +534,7 @@ class WakeUpsTest extends RedisStoreTestBase {
             .until(() -> result(store.remaining(A, ALICE)).compareTo(Duration.ZERO) > 0);
         await().ignoreExceptions().until(() -> waiter.attempt() instanceof Busy);
       }
-      result(store.release(A, ALICE, Duration.ZERO));
+      result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
       await().ignoreExceptions().until(() -> waiter.attempt() instanceof Granted);
       assertThat(log.lines("WARN"))
           .filteredOn(line -> line.contains("Redis cannot wake"))
@@ -561,8 +567,9 @@ class WakeUpsTest extends RedisStoreTestBase {
     WakeUps wakeUps = new WakeUps();
     RedisNode node =
         new RedisNode(
-            down, () -> GrantRules.DEFAULT, wakeUps, key -> false, new PrimaryChanges(), "down");
-    Disposable waiter = wakeUps.of(A, new String[] {"lock:a"}, node::ensureTracking).subscribe();
+            down, () -> GrantRules.DEFAULT, wakeUps, key -> false, new StoreEvents(), "down");
+    Disposable waiter =
+        wakeUps.of(A, null, new String[] {"lock:a"}, node::ensureTracking).subscribe();
 
     await().during(Duration.ofSeconds(2)).until(() -> opened.get() == 1);
     waiter.dispose();
@@ -610,11 +617,14 @@ class WakeUpsTest extends RedisStoreTestBase {
     LockStore view = store.in(new Mode(permits, true));
     LockKeys obstacle = LockKeys.of("lock:wide7");
     List<String> holders = List.of(ALICE, "Carol-Carol-Carol-Caro").subList(0, permits);
-    holders.forEach(token -> result(view.acquire(obstacle, token, "", LONG, false)));
+    holders.forEach(
+        token -> result(view.acquire(new AcquireRequest(obstacle, token, "", LONG, false))));
     openTracked();
     long before = trackedKeys();
     Waiter waiter = new Waiter(store, wideKeys());
-    Mono<Grant> attempt = view.acquire(waiter.keys, BOB, "", LONG, false, new Turn(LONG, false));
+    Mono<Grant> attempt =
+        view.acquire(
+            new AcquireRequest(waiter.keys, BOB, "", LONG, false).withTurn(new Turn(LONG, false)));
 
     assertThat(result(attempt)).isInstanceOf(Busy.class);
     await().until(() -> !waiter.notifications.isEmpty()); // for a change before the tracking
@@ -622,7 +632,7 @@ class WakeUpsTest extends RedisStoreTestBase {
     assertThat(trackedKeys() - before).isLessThanOrEqualTo(2);
     int notified = waiter.notifications.size();
     waiter.assertNotifiedNoMoreThan(notified);
-    assertThat(result(view.release(obstacle, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(view.release(new ReleaseRequest(obstacle, ALICE, Duration.ZERO)))).isTrue();
 
     await().until(() -> waiter.notifications.size() > notified);
     assertThat(result(attempt)).isInstanceOf(Grant.Granted.class);
@@ -636,7 +646,8 @@ class WakeUpsTest extends RedisStoreTestBase {
     Waiter waiter = refusedWaiter(wideKeys());
 
     assertThat(calls(server, "pttl") - before).isEqualTo(16);
-    assertThat(result(store.release(waiter.keys, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(store.release(new ReleaseRequest(waiter.keys, ALICE, Duration.ZERO))))
+        .isTrue();
     await().until(() -> !waiter.notifications.isEmpty());
   }
 }

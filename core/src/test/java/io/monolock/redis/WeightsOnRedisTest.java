@@ -5,9 +5,12 @@ import static io.monolock.redis.LockType.token;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Turn;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
@@ -36,7 +39,9 @@ class WeightsOnRedisTest extends RedisStoreTestBase {
 
   private boolean isQueued(String token, int weight) {
     Turn turn = new Turn(Duration.ofSeconds(5), true);
-    return result(weighted(weight, 100).acquire(A, token, "", LONG, false, turn))
+    return result(
+            weighted(weight, 100)
+                .acquire(new AcquireRequest(A, token, "", LONG, false).withTurn(turn)))
         instanceof Grant.Busy;
   }
 
@@ -82,7 +87,7 @@ class WeightsOnRedisTest extends RedisStoreTestBase {
 
   @Test
   void releasedVersionsCountTheFullWeight() {
-    result(weighted(2, 3).acquire(A, ALICE, "", LONG, false));
+    result(weighted(2, 3).acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(format3Acquires(BOB, 3)).isTrue();
     assertThat(format3Acquires(token(1), 3)).isFalse();
@@ -90,13 +95,13 @@ class WeightsOnRedisTest extends RedisStoreTestBase {
     format3Releases(BOB);
     assertThat(format3Acquires(token(1), 2)).isFalse();
 
-    result(weighted(2, 3).release(A, ALICE, Duration.ZERO));
+    result(weighted(2, 3).release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     assertThat(server.commandAsLong("DBSIZE")).isZero();
   }
 
   @Test
   void overflowHasOneFieldForSimilarWeightsAndAnEmptyQueueHasNone() {
-    result(weighted(100, 100).acquire(A, ALICE, "", LONG, false));
+    result(weighted(100, 100).acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
     List<Integer> waiters = IntStream.range(100, 116).boxed().toList();
     waiters.forEach(number -> isQueued(token(number), 50));
     List<Integer> weights = List.of(5, 8, 6, 9, 2, 3);
@@ -111,7 +116,7 @@ class WeightsOnRedisTest extends RedisStoreTestBase {
 
   @Test
   void releasedVersionAcquiresKeyWhoseWeightedLockWasDeleted() {
-    result(weighted(3, 3).acquire(A, ALICE, "", LONG, false));
+    result(weighted(3, 3).acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
     server.command("DEL", "lock:a");
 
     assertThat(format3Acquires(BOB, 3)).isTrue();
@@ -119,27 +124,29 @@ class WeightsOnRedisTest extends RedisStoreTestBase {
 
   @Test
   void weightFollowsATokenThatAReleasedVersionHasExtended() {
-    result(weighted(3, 3).acquire(A, ALICE, "", LONG.dividedBy(4), false));
+    result(weighted(3, 3).acquire(new AcquireRequest(A, ALICE, "", LONG.dividedBy(4), false)));
     new PreviousVersion(server).extend(LockType.PERMIT, ALICE);
 
-    result(weighted(3, 3).extend(A, ALICE, LONG.dividedBy(2)));
+    result(weighted(3, 3).extend(new ExtendRequest(A, ALICE, LONG.dividedBy(2))));
 
     Grant.Busy busy =
-        (Grant.Busy) result(store.in(new Mode(3, false)).acquire(A, BOB, "", LONG, false));
+        (Grant.Busy)
+            result(
+                store.in(new Mode(3, false)).acquire(new AcquireRequest(A, BOB, "", LONG, false)));
     assertThat(busy.remaining().orElseThrow()).isGreaterThan(LONG.dividedBy(4));
   }
 
   @Test
   void largestWeightIsExtendedListedAndReleased() {
     LockStore heavy = weighted(10_000, 20_000);
-    result(heavy.acquire(A, ALICE, "first", LONG, false));
-    result(heavy.acquire(A, BOB, "second", LONG, false));
-    result(heavy.extend(A, ALICE, LONG.multipliedBy(2)));
+    result(heavy.acquire(new AcquireRequest(A, ALICE, "first", LONG, false)));
+    result(heavy.acquire(new AcquireRequest(A, BOB, "second", LONG, false)));
+    result(heavy.extend(new ExtendRequest(A, ALICE, LONG.multipliedBy(2))));
 
     assertThat(result(store.holders("lock:a").collectList()))
         .extracting(holder -> holder.metadata().orElseThrow())
         .containsExactly("first", "second");
-    assertThat(result(heavy.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(heavy.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
     assertThat(server.commandAsLong("ZCARD", "lock:a:shared")).isEqualTo(10_000);
     assertThat(server.commandAsLong("PTTL", "lock:a")).isLessThanOrEqualTo(LONG.toMillis());
   }
@@ -147,19 +154,22 @@ class WeightsOnRedisTest extends RedisStoreTestBase {
   @Test
   void permitsOfCrashedHolderAreRemovedByNextHolder() {
     LockStore heavy = weighted(1_000, 2_000);
-    result(heavy.acquire(A, ALICE, "", LONG, false));
-    result(heavy.acquire(A, BOB, "", Duration.ofMillis(10), false));
+    result(heavy.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
+    result(heavy.acquire(new AcquireRequest(A, BOB, "", Duration.ofMillis(10), false)));
 
     await()
-        .until(() -> result(heavy.acquire(A, token(1), "", LONG, false)) instanceof Grant.Granted);
+        .until(
+            () ->
+                result(heavy.acquire(new AcquireRequest(A, token(1), "", LONG, false)))
+                    instanceof Grant.Granted);
     assertThat(server.commandAsLong("ZCARD", "lock:a:shared")).isEqualTo(2_000);
   }
 
   @Test
   void raisingAWeightFailsWithTheHeldWeightAndTheFix() {
-    result(weighted(2, 5).acquire(A, ALICE, "", LONG, false));
+    result(weighted(2, 5).acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
-    assertThat(failure(weighted(3, 5).acquire(A, ALICE, "", LONG, false)))
+    assertThat(failure(weighted(3, 5).acquire(new AcquireRequest(A, ALICE, "", LONG, false))))
         .hasMessageContaining("release its permits before asking for more")
         .hasMessageContaining("holds 2 of the permits");
   }

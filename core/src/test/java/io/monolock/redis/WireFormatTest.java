@@ -3,10 +3,13 @@ package io.monolock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant.Busy;
 import io.monolock.store.Grant.Granted;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
 import io.monolock.test.RedisExtension;
@@ -46,17 +49,17 @@ class WireFormatTest extends RedisStoreTestBase {
     assertThat(((Busy) acquire(store, A, ALICE)).remaining().orElseThrow())
         .isBetween(remaining.minusSeconds(20), remaining);
     assertThat(acquire(store, AB, ALICE)).isInstanceOf(Busy.class);
-    assertThat(result(store.extend(A, ALICE, LONG))).isFalse();
-    assertThat(result(store.release(A, ALICE, Duration.ZERO))).isFalse();
+    assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isFalse();
+    assertThat(result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isFalse();
     assertThat(result(store.remaining(A, ALICE))).isZero();
     assertThat(server.commandAsLong("EXISTS", key, "lock:b")).isOne();
   }
 
   @Test
   void valueIsOwnerTokenFollowedByMetadata() {
-    result(store.acquire(AB, ALICE, "", LONG, false));
+    result(store.acquire(new AcquireRequest(AB, ALICE, "", LONG, false)));
     assertThat(server.commandAsString("GET", "lock:a")).isEqualTo(ALICE);
-    result(store.acquire(AB, ALICE, "of node 7", LONG, false));
+    result(store.acquire(new AcquireRequest(AB, ALICE, "of node 7", LONG, false)));
     assertThat(server.commandAsString("GET", "lock:a")).isEqualTo(ALICE + "of node 7");
     assertThat(server.commandAsString("GET", "lock:b")).isEqualTo(ALICE + "of node 7");
     assertThat(server.commandAsLong("PTTL", "lock:b")).isBetween(40_000L, 60_000L);
@@ -65,10 +68,10 @@ class WireFormatTest extends RedisStoreTestBase {
 
   @Test
   void otherClientsCanReleaseWithTheirOwnScript() {
-    result(store.acquire(A, ALICE, "of node 7", LONG, false));
+    result(store.acquire(new AcquireRequest(A, ALICE, "of node 7", LONG, false)));
     assertThat(server.commandAsLong("EVAL", FOREIGN_RELEASE_SCRIPT, "1", "lock:a", BOB)).isZero();
     assertThat(server.commandAsLong("EVAL", FOREIGN_RELEASE_SCRIPT, "1", "lock:a", ALICE)).isOne();
-    assertThat(result(store.release(A, ALICE, Duration.ZERO))).isFalse();
+    assertThat(result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isFalse();
   }
 
   @Test
@@ -136,7 +139,7 @@ class WireFormatTest extends RedisStoreTestBase {
     acquire(store, A, ALICE);
     server.command("PERSIST", "lock:a");
     assertThat(result(store.remaining(A, ALICE))).isZero();
-    assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
+    assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
     assertThat(server.commandAsLong("PTTL", "lock:a")).isPositive();
     server.command("PERSIST", "lock:a");
     acquire(store, A, ALICE);
@@ -145,7 +148,8 @@ class WireFormatTest extends RedisStoreTestBase {
 
   @Test
   void fenceKeyStoresFencingTokenAndOwnerForOneDay() {
-    Granted granted = (Granted) result(store.acquire(AB, ALICE, "metadata", LONG, true));
+    Granted granted =
+        (Granted) result(store.acquire(new AcquireRequest(AB, ALICE, "metadata", LONG, true)));
     long fencingToken = granted.fencingToken().orElseThrow();
     for (String key : new String[] {"lock:a:fence", "lock:b:fence"}) {
       assertThat(server.commandAsString("GET", key)).isEqualTo(fencingToken + " " + ALICE);
@@ -159,21 +163,26 @@ class WireFormatTest extends RedisStoreTestBase {
   void fencingTokenAheadOfClockIsIncrementedByOne() {
     long ahead = (1L << 52) - 10;
     server.command("SET", "lock:a:fence", ahead + " " + BOB);
-    assertThat(result(store.acquire(AB, ALICE, "", LONG, true)))
+    assertThat(result(store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true))))
         .isEqualTo(new Granted(true, OptionalLong.of(ahead + 1)));
-    assertThat(result(store.acquire(AB, ALICE, "", LONG, true)))
+    assertThat(result(store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true))))
         .isEqualTo(new Granted(false, OptionalLong.of(ahead + 1)));
-    assertThat(result(store.transfer(AB, ALICE, BOB, "", LONG, true).flatMap(Transfer::grant)))
+    assertThat(
+            result(
+                store
+                    .transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true))
+                    .flatMap(Transfer::grant)))
         .isEqualTo(new Granted(true, OptionalLong.of(ahead + 2)));
   }
 
   @Test
   void exhaustedFencingTokensFailAndChangeNothing() {
     server.command("SET", "lock:b:fence", ((1L << 52) - 1) + " " + BOB);
-    assertThat(failure(store.acquire(AB, ALICE, "", LONG, true)).reason()).isEqualTo(Reason.MISUSE);
+    assertThat(failure(store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true))).reason())
+        .isEqualTo(Reason.MISUSE);
     assertThat(server.commandAsLong("EXISTS", "lock:a", "lock:b", "lock:a:fence")).isZero();
     acquire(store, AB, ALICE);
-    assertThat(failure(store.transfer(AB, ALICE, BOB, "", LONG, true)).reason())
+    assertThat(failure(store.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true))).reason())
         .isEqualTo(Reason.MISUSE);
     assertThat(result(store.remaining(AB, ALICE))).isPositive();
   }
@@ -182,14 +191,15 @@ class WireFormatTest extends RedisStoreTestBase {
   @ValueSource(strings = {"", "data", "-5 x", "1.5 x", "12"})
   void foreignValueAtFenceKeyFailsAndChangesNothing(String value) {
     server.command("SET", "lock:b:fence", value);
-    assertThat(failure(store.acquire(AB, ALICE, "", LONG, true)))
+    assertThat(failure(store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true))))
         .hasMessageContaining("lock:b:fence")
         .satisfies(failure -> assertThat(failure.reason()).isEqualTo(Reason.MISUSE));
     assertThat(server.commandAsLong("EXISTS", "lock:a", "lock:b", "lock:a:fence")).isZero();
     acquire(store, AB, ALICE);
-    assertThat(failure(store.transfer(AB, ALICE, BOB, "", LONG, true)).reason())
+    assertThat(failure(store.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true))).reason())
         .isEqualTo(Reason.MISUSE);
-    assertThat(failure(store.raiseFence(AB, ALICE, 5)).reason()).isEqualTo(Reason.MISUSE);
+    assertThat(failure(store.becomeMember().raiseFence(AB, ALICE, 5)).reason())
+        .isEqualTo(Reason.MISUSE);
     assertThat(server.commandAsLong("EXISTS", "lock:a:fence")).isZero();
   }
 
@@ -199,7 +209,8 @@ class WireFormatTest extends RedisStoreTestBase {
     for (var call : exclusiveHolderCalls(store, B)) {
       assertThat(failure(call).reason()).isEqualTo(Reason.MISUSE);
     }
-    assertThat(failure(store.acquire(AB, ALICE, "", LONG, true)).isTransient()).isFalse();
+    assertThat(failure(store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true))).isTransient())
+        .isFalse();
     assertThat(server.commandAsLong("EXISTS", "lock:a", "lock:a:fence")).isZero();
     assertThat(server.commandAsLong("LLEN", "lock:b")).isOne();
     assertThat(result(store.inspect("lock:b")))

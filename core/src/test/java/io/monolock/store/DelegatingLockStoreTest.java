@@ -3,6 +3,7 @@ package io.monolock.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.internal.store.DelegatingLockStore;
 import java.lang.reflect.Method;
 import org.junit.jupiter.api.Test;
 

@@ -31,7 +31,7 @@ public interface ListingContract {
   }
 
   private void lock(String key) {
-    store().acquire(LockKeys.of(key), ALICE, "writer", LONG, true).block(LONG);
+    store().acquire(new AcquireRequest(LockKeys.of(key), ALICE, "writer", LONG, true)).block(LONG);
   }
 
   @Test
@@ -39,9 +39,13 @@ public interface ListingContract {
     LockKeys pool = LockKeys.of("lock:pool");
     LockStore permits = store().in(new Mode(2, false));
     lock("lock:order");
-    permits.acquire(pool, ALICE, "first", LONG.multipliedBy(2), false).block(LONG);
-    permits.acquire(pool, ALICE_TOO, "second", LONG, false).block(LONG);
-    permits.acquire(pool, BOB, "", LONG, false, new Turn(LONG, false)).block(LONG);
+    permits
+        .acquire(new AcquireRequest(pool, ALICE, "first", LONG.multipliedBy(2), false))
+        .block(LONG);
+    permits.acquire(new AcquireRequest(pool, ALICE_TOO, "second", LONG, false)).block(LONG);
+    permits
+        .acquire(new AcquireRequest(pool, BOB, "", LONG, false).withTurn(new Turn(LONG, false)))
+        .block(LONG);
 
     List<LockInfo> locks = list("lock:");
 
@@ -82,7 +86,10 @@ public interface ListingContract {
   default void oneKeyIsDescribedAsItIsListed() {
     lock("lock:order");
     lock("lock:order:2");
-    store().in(new Mode(2, false)).acquire(LockKeys.of("lock:pool"), BOB, "", LONG, false).block();
+    store()
+        .in(new Mode(2, false))
+        .acquire(new AcquireRequest(LockKeys.of("lock:pool"), BOB, "", LONG, false))
+        .block();
 
     assertThat(list("lock:"))
         .hasSize(3)

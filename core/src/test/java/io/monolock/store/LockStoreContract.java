@@ -74,7 +74,7 @@ public interface LockStoreContract {
         () -> new PublisherMethods.Subject(store(), call -> call.blockLast(LONG)),
         // These publishers need not terminate.
         "wakeUps",
-        "primaryChanges");
+        "events");
   }
 
   private static <T> T result(Mono<T> call) {
@@ -82,11 +82,11 @@ public interface LockStoreContract {
   }
 
   private Grant acquire(LockKeys keys, String token, Duration ttl) {
-    return result(store().acquire(keys, token, "", ttl, false));
+    return result(store().acquire(new AcquireRequest(keys, token, "", ttl, false)));
   }
 
   private long acquireFenced(LockKeys keys, String token) {
-    return fencingTokenOf(result(store().acquire(keys, token, "", LONG, true)));
+    return fencingTokenOf(result(store().acquire(new AcquireRequest(keys, token, "", LONG, true))));
   }
 
   private static long fencingTokenOf(Grant grant) {
@@ -94,7 +94,7 @@ public interface LockStoreContract {
   }
 
   private boolean extend(LockKeys keys, String token, Duration ttl) {
-    return result(store().extend(keys, token, ttl));
+    return result(store().extend(new ExtendRequest(keys, token, ttl)));
   }
 
   private boolean release(LockKeys keys, String token) {
@@ -102,7 +102,7 @@ public interface LockStoreContract {
   }
 
   private boolean release(LockKeys keys, String token, Duration keepFor) {
-    return result(store().release(keys, token, keepFor));
+    return result(store().release(new ReleaseRequest(keys, token, keepFor)));
   }
 
   private Duration remaining(LockKeys keys, String token) {
@@ -129,7 +129,7 @@ public interface LockStoreContract {
   }
 
   private CompletedTransfer transfer(LockKeys keys, String from, String to, boolean isFenced) {
-    return completed(store().transfer(keys, from, to, "", LONG, isFenced));
+    return completed(store().transfer(from, new AcquireRequest(keys, to, "", LONG, isFenced)));
   }
 
   private Optional<Holder> inspect(LockKeys key) {
@@ -212,9 +212,10 @@ public interface LockStoreContract {
 
   @Test
   default void refusedAcquisitionLeavesOwnKeyUnchanged() {
-    result(store().acquire(A, BOB, "before", LONG, false));
+    result(store().acquire(new AcquireRequest(A, BOB, "before", LONG, false)));
     acquire(B, ALICE, LONG);
-    assertThat(result(store().acquire(AB, BOB, "after", LONGER, true))).isInstanceOf(Busy.class);
+    assertThat(result(store().acquire(new AcquireRequest(AB, BOB, "after", LONGER, true))))
+        .isInstanceOf(Busy.class);
     assertAbout(LONG, remaining(A, BOB));
     assertThat(inspect(A).orElseThrow().metadata()).contains("before");
   }
@@ -253,8 +254,8 @@ public interface LockStoreContract {
 
   @Test
   default void reentryOverwritesMetadata() {
-    result(store().acquire(A, ALICE, "first", LONG, false));
-    result(store().acquire(A, ALICE, "second", LONG, false));
+    result(store().acquire(new AcquireRequest(A, ALICE, "first", LONG, false)));
+    result(store().acquire(new AcquireRequest(A, ALICE, "second", LONG, false)));
     assertThat(inspect(A).orElseThrow().metadata()).contains("second");
   }
 
@@ -269,7 +270,7 @@ public interface LockStoreContract {
 
   @Test
   default void metadataIsNotTreatedAsToken() {
-    result(store().acquire(A, ALICE, BOB, LONG, false));
+    result(store().acquire(new AcquireRequest(A, ALICE, BOB, LONG, false)));
     assertThat(acquire(A, BOB, LONG)).isInstanceOf(Busy.class);
     assertThat(release(A, BOB)).isFalse();
     assertThat(release(A, ALICE)).isTrue();
@@ -308,7 +309,7 @@ public interface LockStoreContract {
             .flatMap(
                 i ->
                     store()
-                        .acquire(AB, "Crowd-Crowd-Crowd-Cr" + i, "", LONG, true)
+                        .acquire(new AcquireRequest(AB, "Crowd-Crowd-Crowd-Cr" + i, "", LONG, true))
                         .subscribeOn(Schedulers.boundedElastic()))
             .collectList()
             .block(Duration.ofSeconds(20));
@@ -353,7 +354,7 @@ public interface LockStoreContract {
 
   @Test
   default void extendKeepsMetadata() {
-    result(store().acquire(A, ALICE, "kept", LONG, false));
+    result(store().acquire(new AcquireRequest(A, ALICE, "kept", LONG, false)));
     assertThat(extend(A, ALICE, LONGER)).isTrue();
     assertThat(inspect(A).orElseThrow().metadata()).contains("kept");
   }
@@ -362,19 +363,19 @@ public interface LockStoreContract {
   default void extendAllReportsEachLockSeparately() {
     acquire(A, ALICE, LONG);
     acquire(B, BOB, LONG);
-    List<Extension> extensions =
+    List<ExtendRequest> extensions =
         List.of(
-            new Extension(A, ALICE, LONGER, Context.empty()),
-            new Extension(B, ALICE, LONGER, Context.empty()),
-            new Extension(AB, BOB, LONGER, Context.empty()),
-            new Extension(B, BOB, LONG.dividedBy(2), Context.empty()));
+            new ExtendRequest(A, ALICE, LONGER, Context.empty()),
+            new ExtendRequest(B, ALICE, LONGER, Context.empty()),
+            new ExtendRequest(AB, BOB, LONGER, Context.empty()),
+            new ExtendRequest(B, BOB, LONG.dividedBy(2), Context.empty()));
 
     assertThat(result(store().extendAll(extensions).collectList()))
         .containsExactlyInAnyOrder(
-            new Extension.Result(0, true, null),
-            new Extension.Result(1, false, null),
-            new Extension.Result(2, false, null),
-            new Extension.Result(3, true, null));
+            new ExtendRequest.Result(0, true, null),
+            new ExtendRequest.Result(1, false, null),
+            new ExtendRequest.Result(2, false, null),
+            new ExtendRequest.Result(3, true, null));
     assertAbout(LONGER, remaining(A, ALICE));
     assertAbout(LONG, remaining(B, BOB));
     assertThat(result(store().extendAll(List.of()).collectList())).isEmpty();
@@ -453,8 +454,9 @@ public interface LockStoreContract {
 
   @Test
   default void transferMovesAllKeysToNewToken() {
-    result(store().acquire(AB, ALICE, "Alice's", LONGER, false));
-    CompletedTransfer transfer = completed(store().transfer(AB, ALICE, BOB, "Bob's", LONG, false));
+    result(store().acquire(new AcquireRequest(AB, ALICE, "Alice's", LONGER, false)));
+    CompletedTransfer transfer =
+        completed(store().transfer(ALICE, new AcquireRequest(AB, BOB, "Bob's", LONG, false)));
     assertThat(transfer).isEqualTo(new CompletedTransfer(true, fresh()));
     assertThat(remaining(A, ALICE)).isZero();
     assertAbout(LONG, remaining(AB, BOB));
@@ -522,7 +524,9 @@ public interface LockStoreContract {
   default void fencingTokenIncreasesAfterExpiry() {
     // A quorum has to store the fencing token within the TTL, and a store's first call is slow.
     acquireFenced(B, ALICE_TOO);
-    long first = fencingTokenOf(result(store().acquire(A, ALICE, "", Duration.ofSeconds(3), true)));
+    long first =
+        fencingTokenOf(
+            result(store().acquire(new AcquireRequest(A, ALICE, "", Duration.ofSeconds(3), true))));
     awaitFree(A, ALICE);
     assertThat(acquireFenced(A, BOB)).isGreaterThan(first);
     assertThat(release(A, BOB)).isTrue();
@@ -540,12 +544,11 @@ public interface LockStoreContract {
   @Test
   default void multiKeyFencingTokenExceedsThatOfEachKey() {
     long a = acquireFenced(A, ALICE);
-    assertThat(result(store().raiseFence(A, ALICE, a + 1_000_000_000L))).isTrue();
     long b = acquireFenced(B, BOB);
     release(A, ALICE);
     release(B, BOB);
     long both = acquireFenced(AB, ALICE);
-    assertThat(both).isGreaterThan(a + 1_000_000_000L).isGreaterThan(b);
+    assertThat(both).isGreaterThan(a).isGreaterThan(b);
     release(AB, ALICE);
     assertThat(acquireFenced(B, BOB)).isGreaterThan(both);
     assertThat(acquireFenced(A, BOB)).isGreaterThan(both);
@@ -591,35 +594,6 @@ public interface LockStoreContract {
     assertThat(acquireFenced(AB, BOB)).isEqualTo(second);
   }
 
-  @Test
-  default void raiseFenceIncreasesLaterFencingTokens() {
-    long fencingToken = acquireFenced(AB, ALICE);
-    long raised = fencingToken + 1_000_000_000L;
-    assertThat(result(store().raiseFence(AB, ALICE, raised))).isTrue();
-    assertThat(result(store().raiseFence(AB, ALICE, raised))).isTrue();
-    release(AB, ALICE);
-    assertThat(acquireFenced(A, BOB)).isGreaterThan(raised);
-    assertThat(acquireFenced(B, BOB)).isGreaterThan(raised);
-  }
-
-  @Test
-  default void raiseFenceNeverLowersFence() {
-    long far = acquireFenced(A, ALICE) + 1_000_000_000L;
-    assertThat(result(store().raiseFence(A, ALICE, far))).isTrue();
-    assertThat(result(store().raiseFence(A, ALICE, 1))).isTrue();
-    release(A, ALICE);
-    assertThat(acquireFenced(A, BOB)).isGreaterThan(far);
-  }
-
-  @Test
-  default void raiseFenceRequiresHoldingEveryKey() {
-    long far = acquireFenced(A, ALICE) + 1_000_000_000_000L;
-    assertThat(result(store().raiseFence(A, BOB, far))).isFalse();
-    assertThat(result(store().raiseFence(AB, ALICE, far))).isFalse();
-    release(A, ALICE);
-    assertThat(acquireFenced(A, BOB)).isLessThan(far);
-  }
-
   // inspection and administration
 
   @Test
@@ -630,7 +604,7 @@ public interface LockStoreContract {
   @Test
   default void inspectShowsMetadataAndTtlButNotToken() {
     String metadata = "node 7, \u00fcber\u2192all \ud83d\udd12";
-    result(store().acquire(A, ALICE, metadata, LONG, false));
+    result(store().acquire(new AcquireRequest(A, ALICE, metadata, LONG, false)));
     Holder holder = inspect(A).orElseThrow();
     assertThat(holder.key()).isEqualTo(A.asList().get(0));
     assertThat(holder.metadata()).contains(metadata);
@@ -691,7 +665,8 @@ public interface LockStoreContract {
     LockKeys many =
         LockKeys.of(
             IntStream.range(0, LockKeys.MAX_KEYS).mapToObj(i -> "lock:{contract}:" + i).toList());
-    assertThat(result(store().acquire(many, ALICE, "", LONG, true))).isInstanceOf(Granted.class);
+    assertThat(result(store().acquire(new AcquireRequest(many, ALICE, "", LONG, true))))
+        .isInstanceOf(Granted.class);
     assertThat(acquire(LockKeys.of("lock:{contract}:1000"), BOB, LONG)).isInstanceOf(Busy.class);
     assertThat(extend(many, ALICE, LONGER)).isTrue();
     whenExtended(() -> assertAbout(LONGER, remaining(many, ALICE)));
@@ -702,13 +677,12 @@ public interface LockStoreContract {
 
   @Test
   default void nothingHappensBeforeSubscription() {
-    Mono<Grant> later = store().acquire(A, ALICE, "", LONG, false);
+    Mono<Grant> later = store().acquire(new AcquireRequest(A, ALICE, "", LONG, false));
     assertThat(inspect(A)).isEmpty();
     assertThat(result(later)).isEqualTo(fresh());
-    store().release(A, ALICE, Duration.ZERO);
-    store().extend(A, ALICE, LONGER);
-    store().transfer(A, ALICE, BOB, "", LONG, false);
-    store().raiseFence(A, ALICE, 1);
+    store().release(new ReleaseRequest(A, ALICE, Duration.ZERO));
+    store().extend(new ExtendRequest(A, ALICE, LONGER));
+    store().transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false));
     store().forceRelease(A.asList().get(0));
     store().close();
     assertAbout(LONG, remaining(A, ALICE));
@@ -716,7 +690,7 @@ public interface LockStoreContract {
 
   @Test
   default void eachSubscriptionIsSeparateCall() {
-    Mono<Grant> call = store().acquire(A, ALICE, "", LONG, false);
+    Mono<Grant> call = store().acquire(new AcquireRequest(A, ALICE, "", LONG, false));
     assertThat(result(call)).isEqualTo(fresh());
     assertThat(result(call)).isEqualTo(reentered());
     release(A, ALICE);
@@ -730,13 +704,12 @@ public interface LockStoreContract {
     store().close().block(Duration.ofSeconds(20));
     List<Mono<?>> calls =
         List.of(
-            store().acquire(A, ALICE, "", LONG, false),
-            store().acquire(A, ALICE, "", LONG, true),
-            store().extend(A, ALICE, LONG),
-            store().release(A, ALICE, Duration.ZERO),
+            store().acquire(new AcquireRequest(A, ALICE, "", LONG, false)),
+            store().acquire(new AcquireRequest(A, ALICE, "", LONG, true)),
+            store().extend(new ExtendRequest(A, ALICE, LONG)),
+            store().release(new ReleaseRequest(A, ALICE, Duration.ZERO)),
             store().remaining(A, ALICE),
-            store().transfer(A, ALICE, BOB, "", LONG, false),
-            store().raiseFence(A, ALICE, 1),
+            store().transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false)),
             store().inspect(A.asList().get(0)),
             store().forceRelease(A.asList().get(0)));
     for (Mono<?> call : calls) {

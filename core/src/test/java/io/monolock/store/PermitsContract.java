@@ -56,16 +56,16 @@ public interface PermitsContract {
   }
 
   private static Grant acquire(LockStore store, LockKeys keys, String token, Duration ttl) {
-    return result(store.acquire(keys, token, "", ttl, false));
+    return result(store.acquire(new AcquireRequest(keys, token, "", ttl, false)));
   }
 
   private static long acquireFenced(LockStore store, String token, Duration ttl) {
-    Granted granted = (Granted) result(store.acquire(A, token, "", ttl, true));
+    Granted granted = (Granted) result(store.acquire(new AcquireRequest(A, token, "", ttl, true)));
     return granted.fencingToken().orElseThrow();
   }
 
   private static boolean release(LockStore store, LockKeys keys, String token) {
-    return result(store.release(keys, token, Duration.ZERO));
+    return result(store.release(new ReleaseRequest(keys, token, Duration.ZERO)));
   }
 
   private List<Holder> holders() {
@@ -99,7 +99,8 @@ public interface PermitsContract {
             .flatMap(
                 i ->
                     permits(5)
-                        .acquire(AB, "Crowd-Crowd-Crowd-Cr" + i, "", LONG, false)
+                        .acquire(
+                            new AcquireRequest(AB, "Crowd-Crowd-Crowd-Cr" + i, "", LONG, false))
                         .subscribeOn(Schedulers.boundedElastic()))
             .collectList()
             .block(Duration.ofSeconds(20));
@@ -122,7 +123,7 @@ public interface PermitsContract {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, SHORT);
     await().untilAsserted(() -> assertThat(acquire(permits(2), A, BOB, LONG)).isEqualTo(fresh()));
-    assertThat(result(permits(2).extend(A, ALICE_TOO, LONG))).isFalse();
+    assertThat(result(permits(2).extend(new ExtendRequest(A, ALICE_TOO, LONG)))).isFalse();
   }
 
   @Test
@@ -187,7 +188,7 @@ public interface PermitsContract {
   default void permitKeptByReleaseCountsTowardLimit() {
     acquire(permits(2), A, ALICE, LONGER);
     acquire(permits(2), A, ALICE_TOO, LONGER);
-    assertThat(result(permits(2).release(A, ALICE, LONG))).isTrue();
+    assertThat(result(permits(2).release(new ReleaseRequest(A, ALICE, LONG)))).isTrue();
     assertBusy(LONG, true, acquire(permits(2), A, BOB, LONG));
   }
 
@@ -196,14 +197,15 @@ public interface PermitsContract {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, ALICE_TOO, LONGER);
     CompletedTransfer transfer =
-        completed(permits(2).transfer(A, ALICE, BOB, "Bob's", LONG, false));
+        completed(permits(2).transfer(ALICE, new AcquireRequest(A, BOB, "Bob's", LONG, false)));
     assertThat(transfer).isEqualTo(new CompletedTransfer(true, fresh()));
     assertThat(holders().stream().map(Holder::metadata))
         .containsExactly(Optional.of(""), Optional.of("Bob's"));
     assertThat(result(permits(2).remaining(A, ALICE))).isZero();
     assertAbout(LONG, result(permits(2).remaining(A, BOB)));
 
-    assertThat(completed(permits(2).transfer(A, ALICE, BOB, "Bob's", LONG, false)))
+    assertThat(
+            completed(permits(2).transfer(ALICE, new AcquireRequest(A, BOB, "Bob's", LONG, false))))
         .isEqualTo(new CompletedTransfer(false, reentered()));
     assertThat(holders()).hasSize(2);
   }
@@ -212,7 +214,10 @@ public interface PermitsContract {
   default void transferToPermitHolderDoesNotShortenItsTtl() {
     acquire(permits(2), A, ALICE, LONG);
     acquire(permits(2), A, BOB, LONGER);
-    assertThat(completed(permits(2).transfer(A, ALICE, BOB, "", SHORT, false)).released()).isTrue();
+    assertThat(
+            completed(permits(2).transfer(ALICE, new AcquireRequest(A, BOB, "", SHORT, false)))
+                .released())
+        .isTrue();
     assertAbout(LONGER, result(permits(2).remaining(A, BOB)));
   }
 
@@ -221,7 +226,8 @@ public interface PermitsContract {
     acquire(permits(3), A, ALICE, LONG);
     acquire(permits(3), A, ALICE_TOO, LONG);
     acquire(permits(3), A, "Carol_Carol_Carol_Caro", LONG);
-    CompletedTransfer transfer = completed(permits(2).transfer(A, ALICE, BOB, "", LONG, false));
+    CompletedTransfer transfer =
+        completed(permits(2).transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false)));
     assertThat(transfer.released()).isTrue();
     assertBusy(LONG, true, transfer.grant());
     assertThat(result(permits(2).remaining(A, BOB))).isZero();
@@ -230,11 +236,13 @@ public interface PermitsContract {
 
   @Test
   default void transferOfLostPermitActsAsAcquisition() {
-    assertThat(completed(permits(2).transfer(A, ALICE, BOB, "", LONG, false)))
+    assertThat(completed(permits(2).transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false))))
         .isEqualTo(new CompletedTransfer(false, fresh()));
     acquire(permits(2), A, ALICE_TOO, LONG);
     CompletedTransfer refused =
-        completed(permits(2).transfer(A, ALICE, "Carol_Carol_Carol_Caro", "", LONG, false));
+        completed(
+            permits(2)
+                .transfer(ALICE, new AcquireRequest(A, "Carol_Carol_Carol_Caro", "", LONG, false)));
     assertThat(refused.released()).isFalse();
     assertThat(refused.grant()).isInstanceOf(Busy.class);
   }
@@ -244,8 +252,8 @@ public interface PermitsContract {
   @Test
   default void holdersAreListedByDescendingTtl() {
     assertThat(holders()).isEmpty();
-    result(shared().acquire(A, ALICE, "", LONG, false));
-    result(permits(9).acquire(A, BOB, "Bob's", LONGER, false));
+    result(shared().acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
+    result(permits(9).acquire(new AcquireRequest(A, BOB, "Bob's", LONGER, false)));
     List<Holder> holders = holders();
     assertThat(holders.stream().map(Holder::metadata))
         .containsExactly(Optional.of("Bob's"), Optional.of(""));
@@ -258,18 +266,18 @@ public interface PermitsContract {
 
   @Test
   default void holdersListsExclusiveHolder() {
-    result(store().acquire(A, ALICE, "Alice's", LONG, false));
+    result(store().acquire(new AcquireRequest(A, ALICE, "Alice's", LONG, false)));
     assertThat(holders().stream().map(Holder::metadata)).containsExactly(Optional.of("Alice's"));
   }
 
   @Test
   default void sharedReentryOverwritesOnlyOwnMetadata() {
-    result(shared().acquire(A, ALICE, "first", LONG, false));
-    result(shared().acquire(A, BOB, "Bob's", LONGER, false));
-    result(shared().acquire(A, ALICE, "second", LONG, false));
+    result(shared().acquire(new AcquireRequest(A, ALICE, "first", LONG, false)));
+    result(shared().acquire(new AcquireRequest(A, BOB, "Bob's", LONGER, false)));
+    result(shared().acquire(new AcquireRequest(A, ALICE, "second", LONG, false)));
     assertThat(holders().stream().map(Holder::metadata))
         .containsExactly(Optional.of("Bob's"), Optional.of("second"));
-    result(shared().acquire(A, ALICE, "", LONG, false));
+    result(shared().acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
     assertThat(holders().stream().map(Holder::metadata))
         .containsExactly(Optional.of("Bob's"), Optional.of(""));
   }

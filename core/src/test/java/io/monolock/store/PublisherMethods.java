@@ -85,14 +85,9 @@ public final class PublisherMethods {
   }
 
   private static Object argument(Class<?> type) {
-    if (type == long.class) {
-      return 1L;
-    }
-    if (type == boolean.class) {
-      return false;
-    }
+
     if (type == List.class) {
-      return List.of(new Extension(LockKeys.of(KEY), KEY, TTL, Context.empty()));
+      return List.of(new ExtendRequest(LockKeys.of(KEY), KEY, TTL, Context.empty()));
     }
     Function<Object, Mono<?>> body = lock -> Mono.empty();
     Collection<String> keys = List.of(KEY);
@@ -102,7 +97,9 @@ public final class PublisherMethods {
             LockKeys.of(KEY),
             TTL,
             LockOptions.of(TTL),
-            new Turn(Duration.ZERO, false),
+            new AcquireRequest(LockKeys.of(KEY), KEY, "", TTL, false),
+            new ExtendRequest(LockKeys.of(KEY), KEY, TTL),
+            new ReleaseRequest(LockKeys.of(KEY), KEY, TTL),
             Mono.empty(),
             Flux.empty(),
             body)

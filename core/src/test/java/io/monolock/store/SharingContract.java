@@ -50,7 +50,7 @@ public interface SharingContract {
   }
 
   private static Grant acquire(LockStore store, LockKeys keys, String token, Duration ttl) {
-    return result(store.acquire(keys, token, "", ttl, false));
+    return result(store.acquire(new AcquireRequest(keys, token, "", ttl, false)));
   }
 
   private Grant acquireShared(LockKeys keys, String token, Duration ttl) {
@@ -58,11 +58,11 @@ public interface SharingContract {
   }
 
   private boolean release(LockKeys keys, String token) {
-    return result(shared().release(keys, token, Duration.ZERO));
+    return result(shared().release(new ReleaseRequest(keys, token, Duration.ZERO)));
   }
 
   private boolean extend(LockKeys keys, String token, Duration ttl) {
-    return result(shared().extend(keys, token, ttl));
+    return result(shared().extend(new ExtendRequest(keys, token, ttl)));
   }
 
   private Duration remaining(LockKeys keys, String token) {
@@ -116,7 +116,8 @@ public interface SharingContract {
             .flatMap(
                 i ->
                     shared()
-                        .acquire(AB, "Crowd-Crowd-Crowd-Cr" + i, "", LONG, false)
+                        .acquire(
+                            new AcquireRequest(AB, "Crowd-Crowd-Crowd-Cr" + i, "", LONG, false))
                         .subscribeOn(Schedulers.boundedElastic()))
             .collectList()
             .block(Duration.ofSeconds(20));
@@ -144,7 +145,7 @@ public interface SharingContract {
     assertThat(acquireShared(AB, BOB, LONG)).isInstanceOf(Busy.class);
     assertThat(isFree(B)).isTrue();
 
-    result(store().release(A, ALICE, Duration.ZERO));
+    result(store().release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     assertThat(acquireShared(A, BOB, LONG)).isEqualTo(fresh());
   }
 
@@ -169,10 +170,10 @@ public interface SharingContract {
   @Test
   default void upgradeToExclusiveFailsAsMisuse() {
     acquireShared(A, ALICE, LONG);
-    assertMisuse(store().acquire(A, ALICE, "", LONG, false));
-    assertMisuse(store().acquire(AB, ALICE, "", LONG, false));
+    assertMisuse(store().acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
+    assertMisuse(store().acquire(new AcquireRequest(AB, ALICE, "", LONG, false)));
     acquireShared(A, BOB, LONG);
-    assertMisuse(store().acquire(A, ALICE, "", LONG, false));
+    assertMisuse(store().acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertAbout(LONG, remaining(A, ALICE));
     assertAbout(LONG, remaining(A, BOB));
@@ -182,8 +183,8 @@ public interface SharingContract {
   @Test
   default void downgradeToSharedFailsAsMisuse() {
     acquire(store(), A, ALICE, LONG);
-    assertMisuse(shared().acquire(A, ALICE, "", LONGER, false));
-    assertMisuse(shared().acquire(AB, ALICE, "", LONGER, false));
+    assertMisuse(shared().acquire(new AcquireRequest(A, ALICE, "", LONGER, false)));
+    assertMisuse(shared().acquire(new AcquireRequest(AB, ALICE, "", LONGER, false)));
 
     assertAbout(LONG, result(store().remaining(A, ALICE)));
     assertThat(isFree(B)).isTrue();
@@ -193,8 +194,8 @@ public interface SharingContract {
   default void operationsInOtherModeDoNotAffectLock() {
     acquireShared(A, ALICE, LONG);
     acquire(store(), B, ALICE, LONG);
-    assertThat(result(store().extend(A, ALICE, LONGER))).isFalse();
-    assertThat(result(store().release(A, ALICE, Duration.ZERO))).isFalse();
+    assertThat(result(store().extend(new ExtendRequest(A, ALICE, LONGER)))).isFalse();
+    assertThat(result(store().release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isFalse();
     assertThat(result(store().remaining(A, ALICE))).isZero();
     assertThat(extend(B, ALICE, LONGER)).isFalse();
     assertThat(release(B, ALICE)).isFalse();
@@ -287,7 +288,7 @@ public interface SharingContract {
   default void keysAreFreeAfterAllReadersExpire() {
     acquireShared(AB, BOB, LONG);
     assertThat(acquireShared(AB, ALICE, SHORTEST)).isInstanceOf(Granted.class);
-    assertThat(result(shared().release(AB, BOB, SHORT))).isTrue();
+    assertThat(result(shared().release(new ReleaseRequest(AB, BOB, SHORT)))).isTrue();
     await().untilAsserted(() -> assertThat(remaining(AB, ALICE)).isZero());
     await().untilAsserted(() -> assertThat(acquire(store(), AB, ALICE, LONG)).isEqualTo(fresh()));
     assertThat(remaining(A, BOB)).isZero();
@@ -296,17 +297,18 @@ public interface SharingContract {
   @Test
   default void releaseWithKeepForSetsTtlOfReader() {
     acquireShared(A, ALICE, LONGER);
-    assertThat(result(shared().release(A, ALICE, LONG))).isTrue();
+    assertThat(result(shared().release(new ReleaseRequest(A, ALICE, LONG)))).isTrue();
     assertAbout(LONG, remaining(A, ALICE));
     assertBusy(LONG, acquire(store(), A, BOB, LONG));
-    assertThat(result(shared().release(A, ALICE, LONGER))).isTrue();
+    assertThat(result(shared().release(new ReleaseRequest(A, ALICE, LONGER)))).isTrue();
     assertBusy(LONGER, acquire(store(), A, BOB, LONG));
   }
 
   @Test
   default void transferBetweenReadersIsGranted() {
     acquireShared(A, ALICE, LONG);
-    CompletedTransfer transfer = completed(shared().transfer(A, ALICE, BOB, "", LONGER, false));
+    CompletedTransfer transfer =
+        completed(shared().transfer(ALICE, new AcquireRequest(A, BOB, "", LONGER, false)));
     assertThat(transfer).isEqualTo(new CompletedTransfer(true, fresh()));
     assertThat(remaining(A, ALICE)).isZero();
     assertAbout(LONGER, remaining(A, BOB));
@@ -316,7 +318,7 @@ public interface SharingContract {
 
   @Test
   default void inspectShowsReaderButNotToken() {
-    result(shared().acquire(A, ALICE, "Alice", LONG, false));
+    result(shared().acquire(new AcquireRequest(A, ALICE, "Alice", LONG, false)));
     Holder holder = result(store().inspect(A.asList().get(0)));
     assertThat(holder.key()).isEqualTo(A.asList().get(0));
     assertThat(holder.metadata()).contains("Alice");
@@ -352,12 +354,12 @@ public interface SharingContract {
 
   @Test
   default void sharedViewDoesNothingBeforeSubscription() {
-    Mono<Grant> later = shared().acquire(A, ALICE, "", LONG, false);
+    Mono<Grant> later = shared().acquire(new AcquireRequest(A, ALICE, "", LONG, false));
     assertThat(isFree(A)).isTrue();
     assertThat(result(later)).isEqualTo(fresh());
     assertThat(result(later)).isEqualTo(reentered());
-    shared().release(A, ALICE, Duration.ZERO);
-    shared().extend(A, ALICE, LONGER);
+    shared().release(new ReleaseRequest(A, ALICE, Duration.ZERO));
+    shared().extend(new ExtendRequest(A, ALICE, LONGER));
     assertAbout(LONG, remaining(A, ALICE));
   }
 
@@ -368,11 +370,11 @@ public interface SharingContract {
     store().close().block(Duration.ofSeconds(20));
     List<Mono<?>> calls =
         List.of(
-            shared.acquire(A, ALICE, "", LONG, false),
-            shared.extend(A, ALICE, LONG),
-            shared.release(A, ALICE, Duration.ZERO),
+            shared.acquire(new AcquireRequest(A, ALICE, "", LONG, false)),
+            shared.extend(new ExtendRequest(A, ALICE, LONG)),
+            shared.release(new ReleaseRequest(A, ALICE, Duration.ZERO)),
             shared.remaining(A, ALICE),
-            shared.transfer(A, ALICE, BOB, "", LONG, false),
+            shared.transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false)),
             store().holders(A.asList().get(0)).collectList());
     for (Mono<?> call : calls) {
       assertThatExceptionOfType(StoreFailure.class)

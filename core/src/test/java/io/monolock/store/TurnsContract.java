@@ -58,7 +58,7 @@ public interface TurnsContract {
   }
 
   private static Grant attempt(LockStore store, LockKeys keys, String token) {
-    return result(store.acquire(keys, token, "", LONG, false));
+    return result(store.acquire(new AcquireRequest(keys, token, "", LONG, false)));
   }
 
   /**
@@ -66,7 +66,9 @@ public interface TurnsContract {
    * that a delayed call cannot reorder them.
    */
   private static Grant attempt(LockStore store, LockKeys keys, String token, int waitedMinutes) {
-    return result(store.acquire(keys, token, "", LONG, false, turn(waitedMinutes)));
+    return result(
+        store.acquire(
+            new AcquireRequest(keys, token, "", LONG, false).withTurn(turn(waitedMinutes))));
   }
 
   private static Turn turn(int waitedMinutes) {
@@ -74,7 +76,7 @@ public interface TurnsContract {
   }
 
   private static boolean release(LockStore store, LockKeys keys, String token) {
-    return result(store.release(keys, token, Duration.ZERO));
+    return result(store.release(new ReleaseRequest(keys, token, Duration.ZERO)));
   }
 
   private static void assertAhead(int ahead, Grant grant) {
@@ -140,8 +142,8 @@ public interface TurnsContract {
   default void fairAndDefaultLocksAreInterchangeable() {
     attempt(fair(), A, ALICE);
     assertAhead(0, attempt(store(), A, BOB));
-    assertThat(result(store().extend(A, ALICE, LONGER))).isTrue();
-    assertThat(result(fair().extend(A, ALICE, LONGER))).isTrue();
+    assertThat(result(store().extend(new ExtendRequest(A, ALICE, LONGER)))).isTrue();
+    assertThat(result(fair().extend(new ExtendRequest(A, ALICE, LONGER)))).isTrue();
     assertThat(result(fair().remaining(A, ALICE))).isGreaterThan(LONG);
     assertThat(attempt(fair(), A, ALICE))
         .isInstanceOfSatisfying(Granted.class, again -> assertThat(again.fresh()).isFalse());
@@ -212,7 +214,10 @@ public interface TurnsContract {
   /** Makes an attempt on both keys as a waiter that arrived this long before the start. */
   private Grant attemptSince(long startNanos, String token, int earlierMillis) {
     Duration waited = Duration.ofMillis(earlierMillis).plusNanos(System.nanoTime() - startNanos);
-    return result(fair().acquire(AB, token, "", LONG, false, new Turn(waited, true)));
+    return result(
+        fair()
+            .acquire(
+                new AcquireRequest(AB, token, "", LONG, false).withTurn(new Turn(waited, true))));
   }
 
   @Test
@@ -234,12 +239,15 @@ public interface TurnsContract {
     release(fair(), A, ALICE);
     long second = acquireFenced(BOB);
     assertThat(second).isGreaterThan(first);
-    CompletedTransfer transfer = completed(fair().transfer(A, BOB, CAROL, "", LONG, true, turn(1)));
+    CompletedTransfer transfer =
+        completed(
+            fair().transfer(BOB, new AcquireRequest(A, CAROL, "", LONG, true).withTurn(turn(1))));
     assertThat(((Granted) transfer.grant()).fencingToken().orElseThrow()).isGreaterThan(second);
   }
 
   private long acquireFenced(String token) {
-    Grant grant = result(fair().acquire(A, token, "", LONG, true, turn(1)));
+    Grant grant =
+        result(fair().acquire(new AcquireRequest(A, token, "", LONG, true).withTurn(turn(1))));
     return ((Granted) grant).fencingToken().orElseThrow();
   }
 
@@ -254,7 +262,7 @@ public interface TurnsContract {
     assertAhead(1, attempt(shared(), A, CAROL));
     assertAhead(1, attempt(shared(), A, CAROL, 5));
     assertGranted(attempt(shared(), A, ALICE));
-    assertThat(result(shared().extend(A, ALICE, LONGER))).isTrue();
+    assertThat(result(shared().extend(new ExtendRequest(A, ALICE, LONGER)))).isTrue();
 
     release(shared(), A, ALICE);
     assertAhead(1, attempt(shared(), A, CAROL, 5));
@@ -345,9 +353,11 @@ public interface TurnsContract {
     attempt(fair(), A, CAROL, 20);
     attempt(fair(), A, ALICE_TOO, 10);
 
-    assertAhead(2, result(fair().acquire(A, BOB, "", LONG, false, successor)));
+    assertAhead(
+        2, result(fair().acquire(new AcquireRequest(A, BOB, "", LONG, false).withTurn(successor))));
     release(fair(), A, ALICE);
-    assertGranted(result(fair().acquire(A, CAROL, "", LONG, false, successor)));
+    assertGranted(
+        result(fair().acquire(new AcquireRequest(A, CAROL, "", LONG, false).withTurn(successor))));
   }
 
   @Test
@@ -381,7 +391,9 @@ public interface TurnsContract {
     attempt(fair(), A, ALICE);
     attempt(fair(), A, BOB, 10);
     CompletedTransfer transfer =
-        completed(fair().transfer(A, ALICE, CAROL, "", LONG, false, turn(20)));
+        completed(
+            fair()
+                .transfer(ALICE, new AcquireRequest(A, CAROL, "", LONG, false).withTurn(turn(20))));
     assertThat(transfer.released()).isTrue();
     assertGranted(transfer.grant());
     assertThat(result(fair().remaining(A, CAROL))).isPositive();
@@ -392,7 +404,9 @@ public interface TurnsContract {
     attempt(fair(), A, ALICE);
     attempt(fair(), A, BOB, 20);
     CompletedTransfer transfer =
-        completed(fair().transfer(A, ALICE, CAROL, "", LONG, false, turn(10)));
+        completed(
+            fair()
+                .transfer(ALICE, new AcquireRequest(A, CAROL, "", LONG, false).withTurn(turn(10))));
     assertThat(transfer.released()).isTrue();
     assertAhead(1, transfer.grant());
     assertThat(result(fair().remaining(A, CAROL))).isZero();
@@ -405,7 +419,8 @@ public interface TurnsContract {
   default void transferOfLostKeysActsAsAttempt() {
     attempt(fair(), A, ALICE);
     CompletedTransfer transfer =
-        completed(fair().transfer(A, BOB, CAROL, "", LONG, false, turn(10)));
+        completed(
+            fair().transfer(BOB, new AcquireRequest(A, CAROL, "", LONG, false).withTurn(turn(10))));
     assertThat(transfer.released()).isFalse();
     assertAhead(0, transfer.grant());
     assertAhead(1, attempt(fair(), A, BOB, 5));
@@ -417,13 +432,17 @@ public interface TurnsContract {
     attempt(permits(2), A, ALICE_TOO);
     attempt(permits(2), A, BOB, 20);
     CompletedTransfer late =
-        completed(permits(2).transfer(A, ALICE, CAROL, "", LONG, false, turn(10)));
+        completed(
+            permits(2)
+                .transfer(ALICE, new AcquireRequest(A, CAROL, "", LONG, false).withTurn(turn(10))));
     assertThat(late.released()).isTrue();
     assertAhead(1, late.grant());
     assertGranted(attempt(permits(2), A, BOB, 20));
 
     CompletedTransfer first =
-        completed(permits(2).transfer(A, BOB, CAROL, "", LONG, false, turn(10)));
+        completed(
+            permits(2)
+                .transfer(BOB, new AcquireRequest(A, CAROL, "", LONG, false).withTurn(turn(10))));
     assertThat(first.released()).isTrue();
     assertGranted(first.grant());
   }
@@ -433,12 +452,17 @@ public interface TurnsContract {
     attempt(shared(), A, ALICE);
     assertAhead(0, attempt(fair(), A, BOB, 10));
     CompletedTransfer late =
-        completed(shared().transfer(A, ALICE, CAROL, "", LONG, false, turn(5)));
+        completed(
+            shared()
+                .transfer(ALICE, new AcquireRequest(A, CAROL, "", LONG, false).withTurn(turn(5))));
     assertAhead(1, late.grant());
     leave(A, CAROL);
 
     CompletedTransfer first =
-        completed(shared().transfer(A, ALICE, ALICE_TOO, "", LONG, false, turn(20)));
+        completed(
+            shared()
+                .transfer(
+                    ALICE, new AcquireRequest(A, ALICE_TOO, "", LONG, false).withTurn(turn(20))));
     assertGranted(first.grant());
   }
 
@@ -449,7 +473,9 @@ public interface TurnsContract {
     assertAhead(0, attempt(permits(2), A, CAROL, 20));
 
     CompletedTransfer transfer =
-        completed(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10)));
+        completed(
+            permits(2)
+                .transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false).withTurn(turn(10))));
 
     assertThat(transfer.released()).isTrue();
     assertThat(transfer.grant())
@@ -463,7 +489,12 @@ public interface TurnsContract {
   default void transferToPermitHolderIsGrantedAboveLimit() {
     List.of(ALICE, ALICE_TOO, BOB, CAROL).forEach(token -> attempt(permits(4), A, token));
 
-    assertGranted(completed(permits(2).transfer(A, ALICE, BOB, "", LONG, false, turn(10))).grant());
+    assertGranted(
+        completed(
+                permits(2)
+                    .transfer(
+                        ALICE, new AcquireRequest(A, BOB, "", LONG, false).withTurn(turn(10))))
+            .grant());
 
     assertGranted(attempt(permits(4), A, ALICE));
   }

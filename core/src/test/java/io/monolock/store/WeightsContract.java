@@ -48,26 +48,32 @@ public interface WeightsContract {
   }
 
   private boolean tryAcquire(String token, int weight, Duration ttl) {
-    return result(weightedView(weight, 10).acquire(A, token, "w" + weight, ttl, false))
+    return result(
+            weightedView(weight, 10)
+                .acquire(new AcquireRequest(A, token, "w" + weight, ttl, false)))
         instanceof Grant.Granted;
   }
 
   private boolean tryAcquireAsWaiter(String token, int weight, int limit, int waitedMinutes) {
     Turn turn = new Turn(Duration.ofMinutes(waitedMinutes), true);
-    return result(weightedView(weight, limit).acquire(A, token, "", LONG, false, turn))
+    return result(
+            weightedView(weight, limit)
+                .acquire(new AcquireRequest(A, token, "", LONG, false).withTurn(turn)))
         instanceof Grant.Granted;
   }
 
   private boolean release(String token) {
-    return result(weightedView(1, 10).release(A, token, Duration.ZERO));
+    return result(weightedView(1, 10).release(new ReleaseRequest(A, token, Duration.ZERO)));
   }
 
   /** Returns the largest weight that a new caller would be granted. */
   private int freePermits(LockKeys keys) {
     for (int weight = 10; weight > 0; weight--) {
-      if (result(weightedView(weight, 10).acquire(keys, token(99), "", LONG, false))
+      if (result(
+              weightedView(weight, 10)
+                  .acquire(new AcquireRequest(keys, token(99), "", LONG, false)))
           instanceof Grant.Granted) {
-        result(weightedView(1, 10).release(keys, token(99), Duration.ZERO));
+        result(weightedView(1, 10).release(new ReleaseRequest(keys, token(99), Duration.ZERO)));
         return weight;
       }
     }
@@ -84,17 +90,18 @@ public interface WeightsContract {
     assertThat(release(BOB)).isTrue();
     assertThat(freePermits(A)).isEqualTo(7);
     assertThat(release(ALICE)).isTrue();
-    assertThat(result(store().acquire(A, BOB, "", LONG, false))).isInstanceOf(Grant.Granted.class);
+    assertThat(result(store().acquire(new AcquireRequest(A, BOB, "", LONG, false))))
+        .isInstanceOf(Grant.Granted.class);
   }
 
   @Test
   default void weightIsAcquiredOnAllKeysOrNone() {
     tryAcquire(ALICE, 8, LONG);
 
-    assertThat(result(weightedView(3, 10).acquire(AB, BOB, "", LONG, false)))
+    assertThat(result(weightedView(3, 10).acquire(new AcquireRequest(AB, BOB, "", LONG, false))))
         .isInstanceOf(Grant.Busy.class);
     assertThat(freePermits(B)).isEqualTo(10);
-    assertThat(result(weightedView(2, 10).acquire(AB, BOB, "", LONG, false)))
+    assertThat(result(weightedView(2, 10).acquire(new AcquireRequest(AB, BOB, "", LONG, false))))
         .isInstanceOf(Grant.Granted.class);
     assertThat(freePermits(B)).isEqualTo(8);
   }
@@ -120,12 +127,12 @@ public interface WeightsContract {
     LockStore view = weightedView(1, operation.endsWith("reader") ? Mode.UNLIMITED : 10);
 
     switch (operation) {
-      case "extend" -> result(view.extend(A, ALICE, LONGER));
-      case "keep" -> result(view.release(A, ALICE, LONGER));
-      default -> result(view.acquire(A, ALICE, "", LONGER, false));
+      case "extend" -> result(view.extend(new ExtendRequest(A, ALICE, LONGER)));
+      case "keep" -> result(view.release(new ReleaseRequest(A, ALICE, LONGER)));
+      default -> result(view.acquire(new AcquireRequest(A, ALICE, "", LONGER, false)));
     }
 
-    assertThat(result(weightedView(1, 10).acquire(A, BOB, "", LONG, false)))
+    assertThat(result(weightedView(1, 10).acquire(new AcquireRequest(A, BOB, "", LONG, false))))
         .isInstanceOfSatisfying(
             Grant.Busy.class,
             busy -> assertThat(busy.remaining().orElseThrow()).isGreaterThan(LONG));
@@ -148,11 +155,15 @@ public interface WeightsContract {
     tryAcquire(ALICE, 5, LONG);
     tryAcquire(token(1), 3, LONG);
 
-    assertThat(completed(weightedView(7, 10).transfer(A, ALICE, BOB, "", LONG, false)).grant())
+    assertThat(
+            completed(
+                    weightedView(7, 10)
+                        .transfer(ALICE, new AcquireRequest(A, BOB, "", LONG, false)))
+                .grant())
         .isInstanceOf(Grant.Granted.class);
     assertThat(freePermits(A)).isZero();
     CompletedTransfer tooHeavy =
-        completed(weightedView(8, 10).transfer(A, BOB, ALICE, "", LONG, false));
+        completed(weightedView(8, 10).transfer(BOB, new AcquireRequest(A, ALICE, "", LONG, false)));
     assertThat(tooHeavy.released()).isTrue();
     assertThat(tooHeavy.grant()).isInstanceOf(Grant.Busy.class);
     assertThat(freePermits(A)).isEqualTo(7);
@@ -173,7 +184,7 @@ public interface WeightsContract {
 
   @Test
   default void heavyWaiterFarBackInLongQueueKeepsItsPosition() {
-    result(weightedView(100, 100).acquire(A, ALICE, "", LONG, false));
+    result(weightedView(100, 100).acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
     for (int i = 0; i < 20; i++) {
       tryAcquireAsWaiter(token(i), 1, 100, 60 - i);
     }
@@ -191,10 +202,12 @@ public interface WeightsContract {
   @Test
   default void waiterThatLacksAnotherKeyReservesOnlyItsOwnWeight() {
     tryAcquire(ALICE, 10, LONG);
-    result(store().acquire(B, ALICE, "", LONG, false));
+    result(store().acquire(new AcquireRequest(B, ALICE, "", LONG, false)));
     result(
         weightedView(1, 10)
-            .acquire(AB, token(1), "", LONG, false, new Turn(Duration.ofMinutes(30), true)));
+            .acquire(
+                new AcquireRequest(AB, token(1), "", LONG, false)
+                    .withTurn(new Turn(Duration.ofMinutes(30), true))));
     tryAcquireAsWaiter(BOB, 6, 10, 20);
     tryAcquireAsWaiter(token(2), 10, 10, 10);
     release(ALICE);

@@ -4,13 +4,14 @@ package io.monolock.coroutines
 import io.monolock.LockOptions
 import io.monolock.ReactiveLocker
 import io.monolock.memory.InMemoryLockStore
-import io.monolock.store.LockKeys
+import io.monolock.store.AcquireRequest
+import io.monolock.store.ExtendRequest
 import io.monolock.store.LockStore
+import io.monolock.store.ReleaseRequest
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.test.TestScope
 import kotlinx.coroutines.test.runTest
 import reactor.core.publisher.Mono
-import java.time.Duration
 import kotlin.time.Duration.Companion.seconds
 
 internal val TTL = 9.seconds
@@ -69,25 +70,11 @@ internal class InterceptingStore(
   var onExtend: (Mono<*>) -> Mono<*> = { it }
   var onRelease: (Mono<*>) -> Mono<*> = { it }
 
-  override fun acquire(
-    keys: LockKeys,
-    token: String,
-    metadata: String,
-    ttl: Duration,
-    fenced: Boolean,
-  ) = onAcquire.around(store.acquire(keys, token, metadata, ttl, fenced))
+  override fun acquire(request: AcquireRequest) = onAcquire.around(store.acquire(request))
 
-  override fun extend(
-    keys: LockKeys,
-    token: String,
-    ttl: Duration,
-  ) = onExtend.around(store.extend(keys, token, ttl))
+  override fun extend(request: ExtendRequest) = onExtend.around(store.extend(request))
 
-  override fun release(
-    keys: LockKeys,
-    token: String,
-    keepFor: Duration,
-  ) = onRelease.around(store.release(keys, token, keepFor))
+  override fun release(request: ReleaseRequest) = onRelease.around(store.release(request))
 
   @Suppress("UNCHECKED_CAST")
   private fun <T : Any> ((Mono<*>) -> Mono<*>).around(call: Mono<T>): Mono<T> {

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.micrometer;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
-import java.time.Duration;
 import reactor.core.publisher.Mono;
 
 /** A store whose calls can be made to fail, reply late or never reply. */
@@ -73,18 +74,17 @@ final class FaultyStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return Mono.defer(() -> onAcquire.apply(super.acquire(keys, token, metadata, ttl, fenced)));
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return Mono.defer(() -> onAcquire.apply(super.acquire(request)));
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return Mono.defer(() -> onExtend.apply(super.extend(keys, token, ttl)));
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return Mono.defer(() -> onExtend.apply(super.extend(request)));
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return Mono.defer(() -> onRelease.apply(super.release(keys, token, keepFor)));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return Mono.defer(() -> onRelease.apply(super.release(request)));
   }
 }

@@ -49,7 +49,7 @@ final class FencingTokens {
             at ->
                 fencingToken.equals(issued.get(at.member))
                     ? Mono.just(true)
-                    : at.store.raiseFence(keys, lease.token, highest))
+                    : at.member.operations.raiseFence(keys, lease.token, highest))
         .isTrue()
         .flatMap(
             kept ->

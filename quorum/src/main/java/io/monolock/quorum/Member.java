@@ -4,6 +4,7 @@ package io.monolock.quorum;
 import io.monolock.store.Grant;
 import io.monolock.store.Incarnation;
 import io.monolock.store.LockStore;
+import io.monolock.store.QuorumMember;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
@@ -18,6 +19,7 @@ final class Member {
   private static final Logger LOG = LoggerFactory.getLogger(Member.class);
 
   final LockStore store;
+  final QuorumMember operations;
   final QuorumSettings settings;
   final ReleaseRetries retries;
   final int number;
@@ -36,6 +38,7 @@ final class Member {
   /** Creates a member. Its number is its position in the quorum, starting at 1. */
   Member(LockStore store, int number, QuorumSettings settings) {
     this.store = store;
+    this.operations = store.becomeMember();
     this.number = number;
     this.settings = settings;
     this.retries = new ReleaseRetries(settings);

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -111,9 +113,11 @@ final class MemberLease {
   private Mono<Boolean> send(PendingRelease release) {
     Duration keepFor = release.keepFor(member.settings.now());
     if (!lease.isHandedOver(release.keys)) {
-      return store.release(release.keys, lease.token, keepFor);
+      return store.release(new ReleaseRequest(release.keys, lease.token, keepFor));
     }
-    return keepFor.isZero() ? Mono.just(true) : store.extend(release.keys, lease.token, keepFor);
+    return keepFor.isZero()
+        ? Mono.just(true)
+        : store.extend(new ExtendRequest(release.keys, lease.token, keepFor));
   }
 
   private void next() {

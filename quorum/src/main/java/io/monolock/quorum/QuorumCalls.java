@@ -7,17 +7,22 @@ import static io.monolock.store.StoreProblem.Reason.TIMEOUT;
 import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
 import static io.monolock.store.StoreProblem.Reason.UNKNOWN_OUTCOME;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
+import io.monolock.store.StoreEvent;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -58,7 +63,7 @@ abstract class QuorumCalls implements LockStore {
         : Mono.error(() -> new StoreFailure(MISUSE, false, tooLong("ttl", ttl), null));
   }
 
-  private <T> Mono<T> open(Supplier<Mono<T>> call) {
+  <T> Mono<T> open(Supplier<Mono<T>> call) {
     return Mono.defer(
         () ->
             quorum.isClosed()
@@ -71,15 +76,14 @@ abstract class QuorumCalls implements LockStore {
    * prevents a majority, with the time until enough members can be free.
    */
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Grant> acquire(AcquireRequest request) {
     return bounded(
-        ttl,
-        token,
+        request.ttl(),
+        request.token(),
         lease -> {
-          lease.takeBack(keys);
+          lease.takeBack(request.keys());
           return lease
-              .inOrder(new QuorumAcquire(lease, keys, metadata, ttl, fenced)::begin)
+              .inOrder(new QuorumAcquire(lease, request)::begin)
               .doOnNext(this::onResponse)
               .doOnError(StoreFailure.class, this::onFailure);
         });
@@ -102,8 +106,11 @@ abstract class QuorumCalls implements LockStore {
    * holds them. A minority that holds them extends them in either case.
    */
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return bounded(ttl, token, lease -> new QuorumExtend(lease, keys, ttl).run());
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return bounded(
+        request.ttl(),
+        request.token(),
+        lease -> new QuorumExtend(lease, request.keys(), request.ttl()).run());
   }
 
   /**
@@ -111,8 +118,8 @@ abstract class QuorumCalls implements LockStore {
    * members that do not respond.
    */
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return bounded(keepFor, token, lease -> lease.release(keys, keepFor))
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return bounded(request.keepFor(), request.token(), lease -> lease.release(request))
         .onErrorMap(StoreFailure.class, StoreFailure::inDoubt); // It may take effect on any member.
   }
 
@@ -124,14 +131,6 @@ abstract class QuorumCalls implements LockStore {
             Broadcast.of(quorum, member -> leases.storeOf(member).remaining(keys, token))
                 .majority(time -> !time.isZero(), TIMEOUT)
                 .map(times -> times.isEmpty() ? Duration.ZERO : Collections.min(times)));
-  }
-
-  /** Emits {@code true} if a majority stores the fencing token. */
-  @Override
-  public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-    return open(
-        () ->
-            Broadcast.of(quorum, member -> member.store.raiseFence(keys, token, number)).isTrue());
   }
 
   /**
@@ -172,38 +171,11 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * Lets the members of a new quorum vote immediately, for all processes. Call it once during
-   * provisioning, never at application startup: if a lock is held, it could be granted a second
-   * time. Fails with a {@link StoreFailure} unless all members confirm within 10 seconds; members
-   * that did confirm can vote regardless.
-   *
-   * @return completes when all members have confirmed it
-   */
-  @Override
-  public Mono<Void> declareNew() {
-    return open(
-        () -> {
-          quorum.members.forEach(
-              member -> member.extendTimeout(QuorumSettings.DECLARE_NEW_TIMEOUT));
-          return Broadcast.of(
-                  quorum,
-                  member ->
-                      member
-                          .store
-                          .declareNew()
-                          .doOnSuccess(done -> member.forgetDataLoss())
-                          .thenReturn(true))
-              .ask(one -> one.pending() > 0 ? null : Flux.fromIterable(one.failures()).next())
-              .flatMap(Mono::<Void>error);
-        });
-  }
-
-  /**
    * Merges the wake-ups of all members, with a few milliseconds of jitter. A failure on one member
    * does not affect the others.
    */
   @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
+  public Flux<LockKeys> wakeUps(LockKeys keys, @Nullable String token) {
     return quorum.wakeUps.of(keys);
   }
 
@@ -232,8 +204,8 @@ abstract class QuorumCalls implements LockStore {
    * the others do not form a majority.
    */
   @Override
-  public Flux<String> primaryChanges() {
-    return Flux.defer(inspection::primaryChanges).onErrorStop();
+  public Flux<StoreEvent> events() {
+    return Flux.defer(inspection::events).onErrorStop();
   }
 
   @Override

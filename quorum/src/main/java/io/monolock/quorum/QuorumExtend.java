@@ -3,6 +3,8 @@ package io.monolock.quorum;
 
 import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
@@ -41,7 +43,10 @@ final class QuorumExtend {
         lease.ask(
             keys,
             Duration.ZERO,
-            at -> remaining(at).flatMap(remaining -> at.store.extend(keys, lease.token, ttl)));
+            at ->
+                remaining(at)
+                    .flatMap(
+                        remaining -> at.store.extend(new ExtendRequest(keys, lease.token, ttl))));
     return broadcast
         .isTrue()
         .doOnNext(
@@ -111,7 +116,9 @@ final class QuorumExtend {
         at ->
             remaining(at)
                 .flatMap(
-                    remaining -> at.store.acquire(keys, lease.token, metadata, remaining, false));
+                    remaining ->
+                        at.store.acquire(
+                            new AcquireRequest(keys, lease.token, metadata, remaining, false)));
     var unused = lease.at(member).ask(keys, ttl, request, context);
   }
 }

@@ -8,7 +8,7 @@ import static java.util.stream.Collectors.groupingBy;
 import io.monolock.internal.adapter.JobKeys;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
-import io.monolock.store.LockStore;
+import io.monolock.store.StoreEvent;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
@@ -196,18 +196,18 @@ final class QuorumInspection {
     return member.store.warnings().map(warning -> "Quorum " + member + ": " + warning);
   }
 
-  Flux<String> primaryChanges() {
+  Flux<StoreEvent> events() {
     Set<Member> open = new CopyOnWriteArraySet<>(quorum.members);
-    return Flux.merge(quorum.members.stream().map(member -> changesOf(member, open)).toList());
+    return Flux.merge(quorum.members.stream().map(member -> eventsOf(member, open)).toList());
   }
 
-  private Flux<String> changesOf(Member member, Set<Member> open) {
+  private Flux<StoreEvent> eventsOf(Member member, Set<Member> open) {
     return member
         .store
-        .primaryChanges()
+        .events()
         .filter(
-            change ->
-                !change.equals(LockStore.CLIENT_SHUT_DOWN)
+            event ->
+                !(event instanceof StoreEvent.ShutDown)
                     || (open.remove(member) && open.size() < quorum.majority()));
   }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import io.monolock.internal.CallHint;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -79,15 +79,15 @@ final class QuorumLease {
   }
 
   /** Releases the keys, or lets them expire. Emits whether a majority had them. */
-  Mono<Boolean> release(LockKeys keys, Duration keepFor) {
-    return Mono.deferContextual(
-        context -> {
+  Mono<Boolean> release(ReleaseRequest request) {
+    LockKeys keys = request.keys();
+    return Mono.defer(
+        () -> {
           takeBack(keys);
-          boolean handsOver = CallHint.HANDOVER.isIn(context);
-          return releaseWithParts(keys, keepFor, handsOver)
+          return releaseWithParts(keys, request.keepFor(), request.detaches())
               .doOnNext(
                   released -> {
-                    if (released && handsOver) {
+                    if (released && request.detaches()) {
                       handedOver.removeIf(this::isDoneWith);
                       handedOver.add(keys);
                     }

@@ -99,7 +99,7 @@ final class QuorumWakeUps {
 
   /** Emits the member for each of its wake-ups. */
   private static Flux<Member> wakeUps(Member member, LockKeys keys) {
-    return Flux.defer(() -> member.store.wakeUps(keys))
+    return Flux.defer(() -> member.store.wakeUps(keys, null))
         .doOnError(
             e ->
                 LOG.warn(

@@ -9,6 +9,7 @@ import static io.monolock.quorum.VirtualQuorum.busy;
 import static io.monolock.quorum.VirtualQuorum.isGranted;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
@@ -26,12 +27,16 @@ class ArbitrationTest {
   private final VirtualQuorum quorum = new VirtualQuorum();
   private final QuorumLockStore store = quorum.store();
   private final List<LockKeys> wakeUps = new ArrayList<>();
-  private final Disposable waiter = store.wakeUps(A).subscribe(wakeUps::add);
+  private final Disposable waiter = store.wakeUps(A, null).subscribe(wakeUps::add);
 
   @BeforeEach
   void wakeWithAnotherOwnerOnTheFirstMember() {
-    assertThat(isGranted(quorum.run(store.acquire(VirtualQuorum.B, BOB, "", TTL, false)))).isTrue();
-    quorum.member(1).memory().acquire(A, BOB, "", TTL, false).block();
+    assertThat(
+            isGranted(
+                quorum.run(
+                    store.acquire(new AcquireRequest(VirtualQuorum.B, BOB, "", TTL, false)))))
+        .isTrue();
+    quorum.member(1).memory().acquire(new AcquireRequest(A, BOB, "", TTL, false)).block();
     quorum.member(2).wake(A);
     quorum.advanceTime(SOON);
     wakeUps.clear();
@@ -64,7 +69,7 @@ class ArbitrationTest {
 
   @Test
   void extraWakeUpsStopWhileAMajorityHoldsTheKey() {
-    quorum.member(2).memory().acquire(A, BOB, "", TTL, false).block();
+    quorum.member(2).memory().acquire(new AcquireRequest(A, BOB, "", TTL, false)).block();
     for (int attempt = 0; attempt < 5; attempt++) {
       assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
       quorum.advanceTime(SOON);

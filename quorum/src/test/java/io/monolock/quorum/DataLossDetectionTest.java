@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.test.RedisServer;
@@ -50,7 +51,7 @@ class DataLossDetectionTest {
   }
 
   private void declareNew() {
-    member.declareNew().block(LIMIT);
+    member.becomeMember().declareNew().block(LIMIT);
     assertThat(mayHaveLostData()).isFalse();
   }
 
@@ -60,7 +61,8 @@ class DataLossDetectionTest {
 
   /** Returns the time since the last possible data loss, as reported by the next grant. */
   private Duration age() {
-    Grant grant = member.acquire(A, ALICE, "", TTL, false).retry(20).block(LIMIT);
+    Grant grant =
+        member.acquire(new AcquireRequest(A, ALICE, "", TTL, false)).retry(20).block(LIMIT);
     return ((Grant.Granted) grant).incarnation().orElseThrow().age();
   }
 

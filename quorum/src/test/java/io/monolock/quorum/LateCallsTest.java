@@ -14,6 +14,9 @@ import static io.monolock.quorum.VirtualQuorum.isGranted;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.quorum.VirtualQuorum.Result;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
@@ -33,13 +36,14 @@ class LateCallsTest {
   @BeforeEach
   void warmUpAndOccupyOtherMembers() {
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
     holdByBob(2);
     holdByBob(3);
   }
 
   private void holdByBob(int member) {
-    quorum.member(member).memory().acquire(A, BOB, "", TTL, false).block();
+    quorum.member(member).memory().acquire(new AcquireRequest(A, BOB, "", TTL, false)).block();
   }
 
   private void freeOtherMembers() {
@@ -50,7 +54,11 @@ class LateCallsTest {
   @Test
   void memberWithPendingReleaseDoesNotCountForExtension() {
     first.is(onCall("release", down()));
-    assertThat(busy(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
+    assertThat(
+            busy(
+                quorum.runForOneSecond(
+                    store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)))))
+        .isPresent();
     quorum.advanceTime(SECOND.multipliedBy(5)); // the release is now retried once per second
     freeOtherMembers();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
@@ -58,7 +66,8 @@ class LateCallsTest {
 
     first.recover();
     quorum.member(3).is(silent());
-    Result<Boolean> extension = quorum.runForOneSecond(store.extend(A, ALICE, TTL));
+    Result<Boolean> extension =
+        quorum.runForOneSecond(store.extend(new ExtendRequest(A, ALICE, TTL)));
 
     assertThat(quorum.membersHolding(ALICE)).as("released meanwhile").containsExactly(2, 3);
     assertThat(extension.failure().isTransient()).isTrue();
@@ -71,13 +80,13 @@ class LateCallsTest {
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
     first.recover();
     freeOtherMembers();
-    first.memory().acquire(A, BOB, "", SECOND, false).block();
+    first.memory().acquire(new AcquireRequest(A, BOB, "", SECOND, false)).block();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(quorum.membersHolding(ALICE)).containsExactly(2, 3);
 
     quorum.advanceTime(late);
     quorum.member(3).is(silent());
-    assertThat(quorum.run(store.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL))).value()).isTrue();
     quorum.advanceTime(TTL.minus(SECOND));
 
     assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2);
@@ -91,7 +100,8 @@ class LateCallsTest {
     freeOtherMembers();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
 
-    assertThat(quorum.run(store.extend(A, ALICE, SECOND.dividedBy(10))).value()).isTrue();
+    assertThat(quorum.run(store.extend(new ExtendRequest(A, ALICE, SECOND.dividedBy(10)))).value())
+        .isTrue();
     quorum.advanceTime(SECOND.multipliedBy(2));
 
     assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
@@ -101,7 +111,11 @@ class LateCallsTest {
   void waitForLateReleaseGrowsWithDurationOfSilence() {
     Duration late = SECOND.multipliedBy(15).dividedBy(2);
     first.is(onCall("release", takingEffectWithoutReplyAfter(late)));
-    assertThat(busy(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
+    assertThat(
+            busy(
+                quorum.runForOneSecond(
+                    store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)))))
+        .isPresent();
     first.recover(); // it confirms the release that is retried after 4 s
     freeOtherMembers();
     quorum.member(3).is(down());
@@ -122,7 +136,9 @@ class LateCallsTest {
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     first.recover();
 
-    assertThat(quorum.run(store.release(A, ALICE, SECOND.multipliedBy(9))).value()).isTrue();
+    assertThat(
+            quorum.run(store.release(new ReleaseRequest(A, ALICE, SECOND.multipliedBy(9)))).value())
+        .isTrue();
     quorum.advanceTime(SECOND.multipliedBy(8));
 
     assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
@@ -136,9 +152,11 @@ class LateCallsTest {
     first.memory().forceRelease("a").block();
     Duration replyDelay = SECOND.dividedBy(10);
     first.is(onCall("extend", slow(Duration.ZERO, replyDelay, quorum.time)));
-    assertThat(quorum.run(store.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL))).value()).isTrue();
 
-    assertThat(quorum.run(store.release(A, ALICE, SECOND.multipliedBy(4))).value()).isTrue();
+    assertThat(
+            quorum.run(store.release(new ReleaseRequest(A, ALICE, SECOND.multipliedBy(4)))).value())
+        .isTrue();
     quorum.advanceTime(SECOND.multipliedBy(3));
     assertThat(quorum.membersHolding(ALICE)).contains(2, 3);
     quorum.advanceTime(SECOND);
@@ -153,9 +171,11 @@ class LateCallsTest {
     assertThat(isGranted(quorum.acquire(longTimeoutStore, ALICE))).isTrue();
     Duration half = SECOND.dividedBy(2);
     first.is(onCall("extend", slow(Duration.ZERO, SECOND.plus(half), quorum.time)));
-    assertThat(quorum.run(longTimeoutStore.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(longTimeoutStore.extend(new ExtendRequest(A, ALICE, TTL))).value())
+        .isTrue();
     quorum.advanceTime(half);
-    assertThat(quorum.run(longTimeoutStore.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(longTimeoutStore.extend(new ExtendRequest(A, ALICE, TTL))).value())
+        .isTrue();
 
     quorum.advanceTime(SECOND); // the first reply arrives just before the second call's timer fires
 
@@ -169,8 +189,10 @@ class LateCallsTest {
     QuorumLockStore longTimeoutStore = quorum.store(TTL, builder -> builder.memberTimeout(limit));
     assertThat(isGranted(quorum.acquire(longTimeoutStore, ALICE))).isTrue();
     first.is(onCall("extend", slow(Duration.ZERO, TTL.plus(SECOND), quorum.time)));
-    assertThat(quorum.run(longTimeoutStore.extend(A, ALICE, TTL)).value()).isTrue();
-    assertThat(quorum.run(longTimeoutStore.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(longTimeoutStore.extend(new ExtendRequest(A, ALICE, TTL))).value())
+        .isTrue();
+    assertThat(quorum.run(longTimeoutStore.extend(new ExtendRequest(A, ALICE, TTL))).value())
+        .isTrue();
 
     quorum.advanceTime(TTL.plus(SECOND));
 

@@ -9,8 +9,11 @@ import static io.monolock.quorum.VirtualQuorum.isGranted;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.quorum.VirtualQuorum.Result;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -29,16 +32,19 @@ class ManyCallsPerTokenTest {
       IntStream.range(0, 2_000).mapToObj(number -> LockKeys.of("order:" + number)).toList();
 
   private List<Result<Grant>> acquireAll() {
-    return keys.stream().map(key -> quorum.run(store.acquire(key, ALICE, "", TTL, false))).toList();
+    return keys.stream()
+        .map(key -> quorum.run(store.acquire(new AcquireRequest(key, ALICE, "", TTL, false))))
+        .toList();
   }
 
   @Test
   void allReleasesQueuedBehindSlowCallAreSent() {
     assertThat(acquireAll()).allMatch(VirtualQuorum::isGranted);
     TestMember slow = quorum.member(3).is(slow(SECOND, Duration.ZERO, quorum.time));
-    assertThat(quorum.run(store.extend(keys.get(0), ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(store.extend(new ExtendRequest(keys.get(0), ALICE, TTL))).value())
+        .isTrue();
     slow.recover();
-    keys.forEach(key -> quorum.run(store.release(key, ALICE, Duration.ZERO)));
+    keys.forEach(key -> quorum.run(store.release(new ReleaseRequest(key, ALICE, Duration.ZERO))));
 
     quorum.advanceTime(SECOND);
 

@@ -7,8 +7,11 @@ import static org.awaitility.Awaitility.await;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.test.RedisMasters;
 import java.time.Duration;
 import java.util.List;
@@ -89,16 +92,18 @@ class MemberCleanupTest extends QuorumTestBase {
     LockKeys both = LockKeys.of(List.of("a", "b"));
     String token = "Alice-Alice-Alice-Alic";
     Duration ttl = Duration.ofMinutes(5);
-    assertThat(get(store.acquire(both, token, "", ttl, false))).isInstanceOf(Grant.Granted.class);
+    assertThat(get(store.acquire(new AcquireRequest(both, token, "", ttl, false))))
+        .isInstanceOf(Grant.Granted.class);
     restartEmpty(1);
     await()
         .untilAsserted(
             () -> {
-              assertThat(get(store.extend(LockKeys.of("a"), token, ttl))).isTrue();
+              assertThat(get(store.extend(new ExtendRequest(LockKeys.of("a"), token, ttl))))
+                  .isTrue();
               assertThat(locksAt(1)).containsExactly("a");
             });
 
-    assertThat(get(store.release(both, token, Duration.ZERO))).isTrue();
+    assertThat(get(store.release(new ReleaseRequest(both, token, Duration.ZERO)))).isTrue();
 
     awaitNoKeysOnAnyMember();
     assertThat(get(locker.tryAcquire("b", OPTIONS).hasElement())).isTrue();

@@ -11,6 +11,9 @@ import static io.monolock.quorum.VirtualQuorum.isGranted;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -61,7 +64,12 @@ class MemberEligibilityTest {
     quorum.run(store.declareNew());
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(isGranted(quorum.run(quorum.store().acquire(VirtualQuorum.B, BOB, "", TTL, false))))
+    assertThat(
+            isGranted(
+                quorum.run(
+                    quorum
+                        .store()
+                        .acquire(new AcquireRequest(VirtualQuorum.B, BOB, "", TTL, false)))))
         .isTrue();
   }
 
@@ -76,7 +84,7 @@ class MemberEligibilityTest {
   @Test
   void memberRestartedEmptyHasNoVote() {
     quorum.acquire(store, BOB);
-    quorum.run(store.release(A, BOB, Duration.ZERO));
+    quorum.run(store.release(new ReleaseRequest(A, BOB, Duration.ZERO)));
     acquireAndLoseOnSecondMember();
 
     assertThat(busy(quorum.acquire(store, BOB))).isPresent();
@@ -94,7 +102,7 @@ class MemberEligibilityTest {
   @Test
   void memberVotesAgainAfterLargestTtl() {
     quorum.acquire(store, BOB);
-    quorum.run(store.release(A, BOB, Duration.ZERO));
+    quorum.run(store.release(new ReleaseRequest(A, BOB, Duration.ZERO)));
     quorum.member(2).restartEmpty();
     quorum.member(3).is(down());
 
@@ -116,7 +124,7 @@ class MemberEligibilityTest {
   @Test
   void memberWithoutVoteStillReceivesKeys() {
     quorum.acquire(store, BOB);
-    quorum.run(store.release(A, BOB, Duration.ZERO));
+    quorum.run(store.release(new ReleaseRequest(A, BOB, Duration.ZERO)));
     quorum.member(2).restartEmpty();
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
@@ -140,13 +148,13 @@ class MemberEligibilityTest {
   void ttlAboveLargestTtlIsMisuse() {
     Duration longer = TTL.plusMillis(1);
 
-    assertThat(quorum.run(store.acquire(A, ALICE, "", longer, false)).failure())
+    assertThat(quorum.run(store.acquire(new AcquireRequest(A, ALICE, "", longer, false))).failure())
         .hasMessageContaining(
             "ttl must be at most the largestTtl of the quorum, PT10S, was PT10.001S")
         .satisfies(failure -> assertThat(failure.reason()).isEqualTo(Reason.MISUSE));
-    assertThat(quorum.run(store.extend(A, ALICE, longer)).failure().reason())
+    assertThat(quorum.run(store.extend(new ExtendRequest(A, ALICE, longer))).failure().reason())
         .isEqualTo(Reason.MISUSE);
-    assertThat(quorum.run(store.release(A, ALICE, longer)).failure().reason())
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, longer))).failure().reason())
         .isEqualTo(Reason.MISUSE);
     assertThat(quorum.member(1).calls()).isEmpty();
   }
@@ -214,7 +222,8 @@ class MemberEligibilityTest {
     quorum.member(2).reportServer("redis");
     quorum.member(2).is(down());
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
     quorum.member(2).recover();
     quorum.advanceTime(Duration.ofSeconds(1));
 

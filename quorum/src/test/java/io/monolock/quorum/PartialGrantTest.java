@@ -12,6 +12,9 @@ import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -25,11 +28,14 @@ class PartialGrantTest {
   private final QuorumLockStore store = quorum.store();
 
   private void acquire() {
-    assertThat(isGranted(quorum.run(store.acquire(A, ALICE, "Alice's", TTL, false)))).isTrue();
+    assertThat(
+            isGranted(
+                quorum.run(store.acquire(new AcquireRequest(A, ALICE, "Alice's", TTL, false)))))
+        .isTrue();
   }
 
   private void acquireBesideContender(Duration contenderTtl) {
-    quorum.member(3).memory().acquire(A, BOB, "", contenderTtl, false).block();
+    quorum.member(3).memory().acquire(new AcquireRequest(A, BOB, "", contenderTtl, false)).block();
     acquire();
   }
 
@@ -46,7 +52,7 @@ class PartialGrantTest {
 
     quorum.member(2).restartEmpty();
 
-    assertThat(quorum.run(store.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL))).value()).isTrue();
   }
 
   @Test
@@ -97,7 +103,7 @@ class PartialGrantTest {
   void shortLockSendsNoFurtherCommand(int keptSeconds) {
     acquireBesideContender(ofMillis(300));
     quorum.advanceTime(ofMillis(900));
-    quorum.run(store.release(A, ALICE, ofSeconds(keptSeconds)));
+    quorum.run(store.release(new ReleaseRequest(A, ALICE, ofSeconds(keptSeconds))));
 
     assertThat(callsInNextSeconds()).isEmpty();
   }
@@ -105,7 +111,7 @@ class PartialGrantTest {
   @Test
   void lockThatAllMembersGrantedSendsNoFurtherCommand() {
     acquire();
-    quorum.run(store.release(A, ALICE, Duration.ZERO));
+    quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     quorum.member(3).is(slow(ofMillis(10), ofMillis(10), quorum.time));
     acquire();
 

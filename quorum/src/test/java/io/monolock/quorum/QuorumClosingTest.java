@@ -10,9 +10,11 @@ import static io.monolock.quorum.VirtualQuorum.isGranted;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.quorum.VirtualQuorum.Result;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -33,9 +35,10 @@ class QuorumClosingTest {
   }
 
   private void lockAndRelease(LockStore view) {
-    Result<Grant> grant = quorum.run(view.acquire(A, ALICE, "", TTL, false));
+    Result<Grant> grant = quorum.run(view.acquire(new AcquireRequest(A, ALICE, "", TTL, false)));
     assertThat(isGranted(grant)).isTrue();
-    assertThat(quorum.run(view.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(view.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
   }
 
   @Test

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -80,7 +81,8 @@ class QuorumContentionTest {
         case DOWN -> quorum.member(1).is(TestMember.down());
         case SILENT -> quorum.member(1).is(TestMember.silent());
         case RESTARTED -> quorum.member(1).restartEmpty();
-        case STALE_KEY -> quorum.member(1).memory().acquire(A, BOB, "", TTL, false).block();
+        case STALE_KEY ->
+            quorum.member(1).memory().acquire(new AcquireRequest(A, BOB, "", TTL, false)).block();
         case HEALTHY, DISTANT -> {}
       }
       AtomicInteger holders = new AtomicInteger();

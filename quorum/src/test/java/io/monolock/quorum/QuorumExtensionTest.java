@@ -11,7 +11,10 @@ import static io.monolock.quorum.VirtualQuorum.TTL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.quorum.VirtualQuorum.Result;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
@@ -25,11 +28,13 @@ class QuorumExtensionTest {
 
   @BeforeEach
   void hold() {
-    assertThat(quorum.run(store.acquire(A, ALICE, "Alice's", TTL, false)).value()).isNotNull();
+    assertThat(
+            quorum.run(store.acquire(new AcquireRequest(A, ALICE, "Alice's", TTL, false))).value())
+        .isNotNull();
   }
 
   private Result<Boolean> extend() {
-    return quorum.run(store.extend(A, ALICE, TTL));
+    return quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL)));
   }
 
   @Test
@@ -50,7 +55,7 @@ class QuorumExtensionTest {
 
   @Test
   void extendRestoresKeysOnMemberThatWasDown() {
-    quorum.run(store.release(A, ALICE, Duration.ZERO));
+    quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
     quorum.member(2).is(down());
     hold();
 
@@ -63,7 +68,7 @@ class QuorumExtensionTest {
   @Test
   void extendDoesNotTakeKeysOfOtherHolder() {
     quorum.member(1).memory().forceRelease("a").block();
-    quorum.member(1).memory().acquire(A, BOB, "", TTL, false).block();
+    quorum.member(1).memory().acquire(new AcquireRequest(A, BOB, "", TTL, false)).block();
 
     assertThat(extend().value()).isTrue();
 
@@ -99,7 +104,8 @@ class QuorumExtensionTest {
     quorum.member(1).is(slow(late, Duration.ZERO, quorum.time));
     assertThat(extend().value()).isTrue();
     quorum.member(1).recover();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
 
     quorum.advanceTime(late);
 
@@ -117,7 +123,8 @@ class QuorumExtensionTest {
     quorum.advanceTime(late);
     assertThat(quorum.member(1).count("acquire")).isEqualTo(2);
     quorum.member(1).recover();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
     assertThat(quorum.membersHolding(ALICE)).isEmpty();
 
     quorum.advanceTime(late);
@@ -130,13 +137,15 @@ class QuorumExtensionTest {
   @Test
   void keyRestoredByPartialExtendIsReleasedWithAllKeys() {
     LockKeys both = LockKeys.of(List.of("a", "b"));
-    quorum.run(store.release(A, ALICE, Duration.ZERO));
-    assertThat(quorum.run(store.acquire(both, ALICE, "", TTL, false)).value()).isNotNull();
+    quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
+    assertThat(quorum.run(store.acquire(new AcquireRequest(both, ALICE, "", TTL, false))).value())
+        .isNotNull();
     quorum.member(1).restartEmpty();
     assertThat(extend().value()).isTrue();
     assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 2, 3);
 
-    assertThat(quorum.run(store.release(both, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(both, ALICE, Duration.ZERO))).value())
+        .isTrue();
 
     assertThat(quorum.membersHolding(ALICE)).isEmpty();
     assertThat(store.leases.size()).isZero();

@@ -12,8 +12,11 @@ import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.RedisLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
@@ -74,7 +77,7 @@ class QuorumFaultsTest {
   }
 
   private static Grant acquire(QuorumLockStore store, String token, Duration ttl) {
-    return result(store.acquire(A, token, "", ttl, false));
+    return result(store.acquire(new AcquireRequest(A, token, "", ttl, false)));
   }
 
   private static QuorumLockStore.Builder shortTimeout(QuorumLockStore.Builder builder) {
@@ -104,9 +107,9 @@ class QuorumFaultsTest {
     redis.server(3).kill();
 
     assertThat(acquire(store, ALICE, LONG)).isInstanceOf(Grant.Granted.class);
-    assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
+    assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
     assertThat(acquire(store, BOB, LONG)).isInstanceOf(Grant.Busy.class);
-    assertThat(result(store.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
     assertThat(redis.serversWithKey("a")).isEmpty();
   }
 
@@ -117,8 +120,9 @@ class QuorumFaultsTest {
     assertThat(acquire(withLongTimeout, ALICE, LONG)).isInstanceOf(Grant.Granted.class);
     redis.server(2).pause();
 
-    assertThat(result(withLongTimeout.extend(A, ALICE, LONG))).isTrue();
-    assertThat(result(withLongTimeout.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(withLongTimeout.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
+    assertThat(result(withLongTimeout.release(new ReleaseRequest(A, ALICE, Duration.ZERO))))
+        .isTrue();
     assertThat(acquire(withLongTimeout, BOB, LONG)).isInstanceOf(Grant.Granted.class);
     redis.server(2).resume();
   }
@@ -126,11 +130,12 @@ class QuorumFaultsTest {
   @Test
   void keyAcquiredWithLostReplyIsReleased() {
     hold();
-    assertThat(result(store.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
     await().atMost(LIMIT).until(() -> VirtualQuorum.unconfirmedReleases(store) == 0);
     redis.server(1).kill();
     redis.proxy(3).dropReplies(true);
-    CompletableFuture<Grant> attempt = store.acquire(A, ALICE, "", LONG, false).toFuture();
+    CompletableFuture<Grant> attempt =
+        store.acquire(new AcquireRequest(A, ALICE, "", LONG, false)).toFuture();
     await().atMost(LIMIT).until(() -> redis.serversWithKey("a").contains(3));
 
     redis.proxy(3).dropReplies(false); // cuts the connection
@@ -150,11 +155,11 @@ class QuorumFaultsTest {
           .atMost(LIMIT)
           .until(
               () -> {
-                assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
+                assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
                 return redis.serversWithKey("a").size() == 3;
               });
     }
-    assertThat(result(store.release(A, ALICE, Duration.ZERO))).isTrue();
+    assertThat(result(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))).isTrue();
     await().atMost(LIMIT).until(() -> redis.serversWithKey("a").isEmpty());
   }
 
@@ -164,7 +169,7 @@ class QuorumFaultsTest {
     for (int number = 1; number <= 3; number++) {
       redis.server(number).command("FLUSHALL");
 
-      assertThat(result(store.extend(A, ALICE, LONG))).isTrue();
+      assertThat(result(store.extend(new ExtendRequest(A, ALICE, LONG)))).isTrue();
 
       await().atMost(LIMIT).until(() -> redis.serversWithKey("a").size() == 3);
     }
@@ -176,7 +181,7 @@ class QuorumFaultsTest {
     QuorumLockStore store = redis.store(ttl, QuorumFaultsTest::shortTimeout);
     QuorumLockStore another = redis.store(ttl, QuorumFaultsTest::shortTimeout);
     assertThat(acquire(another, BOB, ttl)).isInstanceOf(Grant.Granted.class);
-    assertThat(result(another.release(A, BOB, Duration.ZERO))).isTrue();
+    assertThat(result(another.release(new ReleaseRequest(A, BOB, Duration.ZERO)))).isTrue();
     redis.proxy(3).blackHole(true);
     long acquiredAt = System.nanoTime();
     assertThat(acquire(store, ALICE, ttl)).isInstanceOf(Grant.Granted.class);
@@ -195,7 +200,7 @@ class QuorumFaultsTest {
                   Flux.just(another, newcomer)
                       .concatMap(
                           one ->
-                              one.acquire(A, BOB, "", ttl, false)
+                              one.acquire(new AcquireRequest(A, BOB, "", ttl, false))
                                   .onErrorReturn(new Grant.Busy(java.util.Optional.empty())))
                       .filter(Grant.Granted.class::isInstance)
                       .next()
@@ -217,11 +222,14 @@ class QuorumFaultsTest {
     redis.proxy(3).refuse();
     redis.proxy(3).cut();
 
-    assertThat(failure(store.extend(A, ALICE, LONG)))
+    assertThat(failure(store.extend(new ExtendRequest(A, ALICE, LONG))))
         .hasMessageContaining("1 of 3 members answered, 2 are needed");
-    assertThat(failure(store.acquire(LockKeys.of("b"), ALICE, "", LONG, false)).isTransient())
+    assertThat(
+            failure(store.acquire(new AcquireRequest(LockKeys.of("b"), ALICE, "", LONG, false)))
+                .isTransient())
         .isTrue();
-    assertThat(failure(store.release(A, ALICE, Duration.ZERO)).isTransient()).isTrue();
+    assertThat(failure(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).isTransient())
+        .isTrue();
     assertThat(redis.serversWithKey("a")).containsExactly(2, 3);
     assertThat(redis.serversWithKey("b")).isEmpty();
 
@@ -242,7 +250,7 @@ class QuorumFaultsTest {
             .memberTimeout(QuorumServers.MEMBER_TIMEOUT)
             .build();
 
-    StoreFailure failure = failure(twice.acquire(A, ALICE, "", LONG, false));
+    StoreFailure failure = failure(twice.acquire(new AcquireRequest(A, ALICE, "", LONG, false)));
 
     assertThat(failure.reason()).isEqualTo(Reason.MISUSE);
     assertThat(failure.isTransient()).isFalse();

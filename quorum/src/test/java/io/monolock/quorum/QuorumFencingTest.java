@@ -10,8 +10,10 @@ import static io.monolock.quorum.VirtualQuorum.TTL;
 import static io.monolock.quorum.VirtualQuorum.fencingToken;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
@@ -27,19 +29,20 @@ class QuorumFencingTest {
   private final QuorumLockStore store = quorum.store();
 
   private long acquireFenced(String token) {
-    return fencingToken(quorum.run(store.acquire(A, token, "", TTL, true)));
+    return fencingToken(quorum.run(store.acquire(new AcquireRequest(A, token, "", TTL, true))));
   }
 
   private void release(String token) {
-    assertThat(quorum.run(store.release(A, token, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, token, Duration.ZERO))).value())
+        .isTrue();
   }
 
   /** Makes a member's fencing tokens higher than the others', as if its clock were ahead. */
   private void advanceFence(int member, long micros) {
     LockStore memory = quorum.member(member).memory();
-    memory.acquire(OTHER, ALICE, "", TTL, true).block();
-    memory.raiseFence(OTHER, ALICE, micros).block();
-    memory.release(OTHER, ALICE, Duration.ZERO).block();
+    memory.acquire(new AcquireRequest(OTHER, ALICE, "", TTL, true)).block();
+    memory.becomeMember().raiseFence(OTHER, ALICE, micros).block();
+    memory.release(new ReleaseRequest(OTHER, ALICE, Duration.ZERO)).block();
   }
 
   @Test
@@ -67,10 +70,14 @@ class QuorumFencingTest {
     long fencingToken = acquireFenced(ALICE);
 
     assertThat(fencingToken).isGreaterThan(1_000_000);
-    quorum.member(1).memory().release(A, ALICE, Duration.ZERO).block();
+    quorum.member(1).memory().release(new ReleaseRequest(A, ALICE, Duration.ZERO)).block();
     assertThat(
             ((io.monolock.store.Grant.Granted)
-                    quorum.member(1).memory().acquire(A, BOB, "", TTL, true).block())
+                    quorum
+                        .member(1)
+                        .memory()
+                        .acquire(new AcquireRequest(A, BOB, "", TTL, true))
+                        .block())
                 .fencingToken())
         .hasValue(fencingToken + 1);
   }
@@ -93,7 +100,7 @@ class QuorumFencingTest {
               }
             });
 
-    assertThat(quorum.run(store.acquire(A, ALICE, "", TTL, true)).failure())
+    assertThat(quorum.run(store.acquire(new AcquireRequest(A, ALICE, "", TTL, true))).failure())
         .hasMessageContaining("1 of 3")
         .satisfies(failure -> assertThat(failure.reason()).isEqualTo(Reason.UNKNOWN_OUTCOME));
 
@@ -125,7 +132,7 @@ class QuorumFencingTest {
     quorum.member(2).is(TestMember.slow(late, late, quorum.time));
 
     VirtualQuorum.Result<io.monolock.store.Grant> repeated =
-        quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, true));
+        quorum.runForOneSecond(store.acquire(new AcquireRequest(A, ALICE, "", TTL, true)));
 
     assertThat(fencingToken(repeated)).isEqualTo(fencingToken).isLessThan(1_000_000);
   }

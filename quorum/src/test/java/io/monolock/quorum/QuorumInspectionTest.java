@@ -6,12 +6,14 @@ import static io.monolock.quorum.VirtualQuorum.BOB;
 import static io.monolock.quorum.VirtualQuorum.TTL;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.StoreEvent;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
@@ -33,7 +35,11 @@ class QuorumInspectionTest {
 
   private void hold(String key, String metadata, int... members) {
     for (int member : members) {
-      quorum.member(member).memory().acquire(LockKeys.of(key), ALICE, metadata, TTL, false).block();
+      quorum
+          .member(member)
+          .memory()
+          .acquire(new AcquireRequest(LockKeys.of(key), ALICE, metadata, TTL, false))
+          .block();
     }
   }
 
@@ -85,8 +91,9 @@ class QuorumInspectionTest {
   @Test
   void listsAllReaders() {
     LockStore shared = store.in(new Mode(Mode.UNLIMITED, false));
-    quorum.run(shared.acquire(LockKeys.of("job:1"), ALICE, "pod-a", TTL, false));
-    quorum.run(shared.acquire(LockKeys.of("job:1"), BOB, "pod-b", TTL, false));
+    quorum.run(
+        shared.acquire(new AcquireRequest(LockKeys.of("job:1"), ALICE, "pod-a", TTL, false)));
+    quorum.run(shared.acquire(new AcquireRequest(LockKeys.of("job:1"), BOB, "pod-b", TTL, false)));
 
     LockInfo lock = jobs(store).value().get(0);
     assertThat(lock.mode()).isEqualTo(LockInfo.HoldMode.SHARED);
@@ -152,14 +159,15 @@ class QuorumInspectionTest {
               }
 
               @Override
-              public Flux<String> primaryChanges() {
-                return Flux.just("replica:6379");
+              public Flux<StoreEvent> events() {
+                return Flux.just(new StoreEvent.PrimaryChanged("replica:6379"));
               }
             });
 
     assertThat(quorum.runForOneSecond(reporting.warnings().collectList()).value())
         .containsExactly("Quorum member 1: evicts keys");
-    assertThat(quorum.run(reporting.primaryChanges().next()).value()).isEqualTo("replica:6379");
+    assertThat(quorum.run(reporting.events().next()).value())
+        .isEqualTo(new StoreEvent.PrimaryChanged("replica:6379"));
   }
 
   @Test
@@ -194,17 +202,17 @@ class QuorumInspectionTest {
     LockStore twoShutDown =
         QuorumLockStore.create(List.of(shutDown(1), shutDown(2), quorum.member(3)), TTL);
 
-    assertThat(quorum.run(oneShutDown.primaryChanges().next()).values).isEmpty();
-    assertThat(quorum.run(twoShutDown.primaryChanges().next()).value())
-        .isEqualTo(LockStore.CLIENT_SHUT_DOWN);
+    assertThat(quorum.run(oneShutDown.events().next()).values).isEmpty();
+    assertThat(quorum.run(twoShutDown.events().next()).value())
+        .isEqualTo(new StoreEvent.ShutDown());
   }
 
   /** Each of a member's connections reports the shutdown. */
   private LockStore shutDown(int member) {
     return new DelegatingLockStore(quorum.member(member)) {
       @Override
-      public Flux<String> primaryChanges() {
-        return Flux.just(CLIENT_SHUT_DOWN, CLIENT_SHUT_DOWN);
+      public Flux<StoreEvent> events() {
+        return Flux.just(new StoreEvent.ShutDown(), new StoreEvent.ShutDown());
       }
     };
   }

@@ -20,10 +20,13 @@ import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.quorum.TestMember.Behavior;
 import io.monolock.quorum.VirtualQuorum.Result;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CapturedLog;
@@ -48,13 +51,14 @@ class QuorumMajorityTest {
   private final QuorumLockStore store = quorum.store();
 
   private void hold(int member, String token, Duration ttl) {
-    quorum.member(member).memory().acquire(A, token, "", ttl, false).block();
+    quorum.member(member).memory().acquire(new AcquireRequest(A, token, "", ttl, false)).block();
   }
 
   /** Makes the first acquisition of the store, which waits for all members. */
   private void warmUp() {
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
   }
 
   @Test
@@ -63,10 +67,11 @@ class QuorumMajorityTest {
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(quorum.membersHolding(ALICE)).containsExactly(1, 3);
-    assertThat(quorum.run(store.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL))).value()).isTrue();
     assertThat(quorum.run(store.remaining(A, ALICE)).value()).isPositive();
     assertThat(quorum.run(store.inspect("a")).value().metadata()).contains("");
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
     assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
@@ -77,7 +82,8 @@ class QuorumMajorityTest {
 
     try (CapturedLog log = new CapturedLog()) {
       for (int second = 0; second < 30; second++) {
-        assertThat(quorum.runForOneSecond(store.extend(A, ALICE, TTL)).value()).isTrue();
+        assertThat(quorum.runForOneSecond(store.extend(new ExtendRequest(A, ALICE, TTL))).value())
+            .isTrue();
         assertThat(log.lines("WARN")).hasSize(second < 10 ? 0 : 1);
       }
       assertThat(log.lines("WARN").get(0)).contains("member 2", "for 10 s", "PERMISSION by test");
@@ -90,9 +96,10 @@ class QuorumMajorityTest {
     quorum.member(3).is(silent());
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.run(store.extend(A, ALICE, TTL)).value()).isTrue();
+    assertThat(quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL))).value()).isTrue();
     assertThat(busy(quorum.acquire(store, BOB))).isPresent();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
   }
 
   /** A job that makes a single attempt must not see its lock expire during the wait. */
@@ -100,7 +107,9 @@ class QuorumMajorityTest {
   void firstLockWithShortTtlDoesNotWaitForSilentMember() {
     quorum.member(3).is(silent());
 
-    assertThat(isGranted(quorum.run(store.acquire(A, ALICE, "", SECOND, false)))).isTrue();
+    assertThat(
+            isGranted(quorum.run(store.acquire(new AcquireRequest(A, ALICE, "", SECOND, false)))))
+        .isTrue();
   }
 
   /** Other processes cannot use the key while this attempt holds a majority and waits. */
@@ -130,7 +139,7 @@ class QuorumMajorityTest {
     quorum.member(2).is(silent());
     quorum.member(3).is(silent());
     quorum.acquire(store, ALICE);
-    quorum.run(store.acquire(VirtualQuorum.B, BOB, "", TTL, false));
+    quorum.run(store.acquire(new AcquireRequest(VirtualQuorum.B, BOB, "", TTL, false)));
     quorum.advanceTime(Duration.ofMillis(500));
     assertThat(quorum.members)
         .extracting(member -> member.count("overdue"))
@@ -214,7 +223,11 @@ class QuorumMajorityTest {
     hold(1, BOB, TTL);
     quorum.advanceTime(SECOND);
 
-    assertThat(isGranted(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)))).isTrue();
+    assertThat(
+            isGranted(
+                quorum.runForOneSecond(
+                    store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)))))
+        .isTrue();
   }
 
   @Test
@@ -256,7 +269,7 @@ class QuorumMajorityTest {
     quorum.advanceTime(Duration.ofMillis(1_400));
     assertThat(isGranted(first)).isTrue();
 
-    Result<Boolean> next = quorum.run(store.extend(A, ALICE, TTL));
+    Result<Boolean> next = quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL)));
     quorum.advanceTime(Duration.ofMillis(500));
 
     assertThat(next.failure()).hasMessageContaining("has not answered within 500 ms");
@@ -266,7 +279,7 @@ class QuorumMajorityTest {
   void laterCallsWaitForConnectionNoLongerThanFirstCall() {
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
-    quorum.run(store.acquire(VirtualQuorum.B, BOB, "", TTL, false));
+    quorum.run(store.acquire(new AcquireRequest(VirtualQuorum.B, BOB, "", TTL, false)));
     quorum.advanceTime(SECOND);
 
     Result<Grant> next = quorum.acquire(store, ALICE);
@@ -284,7 +297,10 @@ class QuorumMajorityTest {
     quorum.advanceTime(Duration.ofMillis(1_500));
     LockStore shared = store.in(new Mode(Mode.UNLIMITED, false));
 
-    assertThat(isGranted(quorum.run(shared.acquire(VirtualQuorum.B, BOB, "", TTL, false))))
+    assertThat(
+            isGranted(
+                quorum.run(
+                    shared.acquire(new AcquireRequest(VirtualQuorum.B, BOB, "", TTL, false)))))
         .isTrue();
   }
 
@@ -324,19 +340,24 @@ class QuorumMajorityTest {
     quorum.member(1).is(down());
     quorum.member(3).is(down());
 
-    assertThat(quorum.run(store.extend(A, ALICE, TTL)).failure().isTransient()).isTrue();
+    assertThat(quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL))).failure().isTransient())
+        .isTrue();
     assertThat(quorum.run(store.remaining(A, ALICE)).failure().isTransient()).isTrue();
     assertThat(quorum.run(store.inspect("a")).failure().isTransient()).isTrue();
-    assertThat(quorum.run(store.raiseFence(A, ALICE, 1)).failure().isTransient()).isTrue();
     assertThat(quorum.run(store.forceRelease("a")).failure().isTransient()).isTrue();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).failure().isTransient()).isTrue();
+    assertThat(
+            quorum
+                .run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)))
+                .failure()
+                .isTransient())
+        .isTrue();
   }
 
   @Test
   void permanentRejectionByMajorityFailsImmediately() {
     quorum.member(1).is(fails(Reason.PERMISSION, false));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    quorum.run(store.release(A, ALICE, Duration.ZERO));
+    quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
 
     quorum.member(2).is(fails(Reason.PERMISSION, false));
     StoreFailure failure = quorum.acquire(store, ALICE).failure();
@@ -377,7 +398,10 @@ class QuorumMajorityTest {
     quorum.member(1).is(down());
     quorum.member(3).is(dropsReplies());
 
-    assertThat(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)).failure())
+    assertThat(
+            quorum
+                .runForOneSecond(store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)))
+                .failure())
         .isNotNull();
     quorum.advanceTime(NO_REPLY_TIMEOUT);
 
@@ -389,7 +413,7 @@ class QuorumMajorityTest {
     warmUp();
     quorum.member(1).is(down());
     quorum.member(3).is(slow(SECOND, SECOND, quorum.time));
-    quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)).failure();
+    quorum.runForOneSecond(store.acquire(new AcquireRequest(A, ALICE, "", TTL, false))).failure();
 
     quorum.advanceTime(Duration.ofSeconds(9));
 
@@ -465,7 +489,9 @@ class QuorumMajorityTest {
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
     Result<Grant> attempt =
-        quorum.run(store.acquire(LockKeys.of(List.of("a", "b")), ALICE, "", TTL, false));
+        quorum.run(
+            store.acquire(
+                new AcquireRequest(LockKeys.of(List.of("a", "b")), ALICE, "", TTL, false)));
     assertThat(quorum.member(2).memory().forceRelease("b").block()).isTrue();
 
     quorum.advanceTime(SECOND);
@@ -478,7 +504,10 @@ class QuorumMajorityTest {
     warmUp();
     hold(1, BOB, TTL);
     quorum.member(3).is(silent());
-    store.acquire(A, ALICE, "", TTL, false).subscribe(any -> {}, e -> {}).dispose();
+    store
+        .acquire(new AcquireRequest(A, ALICE, "", TTL, false))
+        .subscribe(any -> {}, e -> {})
+        .dispose();
     assertThat(quorum.membersHolding(ALICE)).containsExactly(2);
 
     quorum.advanceTime(SECOND);
@@ -492,7 +521,7 @@ class QuorumMajorityTest {
     warmUp();
     quorum.member(1).is(down());
     quorum.member(3).is(dropsReplies());
-    quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)).failure();
+    quorum.runForOneSecond(store.acquire(new AcquireRequest(A, ALICE, "", TTL, false))).failure();
     quorum.member(1).recover();
 
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
@@ -506,7 +535,11 @@ class QuorumMajorityTest {
     hold(3, BOB, TTL);
     TestMember first = quorum.member(1);
     first.is(releasedLate(first, Duration.ofMillis(1_500)));
-    assertThat(busy(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false)))).isPresent();
+    assertThat(
+            busy(
+                quorum.runForOneSecond(
+                    store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)))))
+        .isPresent();
     assertThat(quorum.membersHolding(ALICE)).as("released by the second try").isEmpty();
     quorum.member(2).memory().forceRelease("a").block();
     quorum.member(3).is(down());
@@ -578,10 +611,15 @@ class QuorumMajorityTest {
     LockKeys both = LockKeys.of(List.of("a", "b"));
     hold(1, BOB, TTL);
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    quorum.member(3).memory().acquire(VirtualQuorum.B, BOB, "", TTL, false).block();
+    quorum
+        .member(3)
+        .memory()
+        .acquire(new AcquireRequest(VirtualQuorum.B, BOB, "", TTL, false))
+        .block();
     quorum.member(2).is(slow(Duration.ofMillis(5), Duration.ZERO, quorum.time));
 
-    assertThat(busy(quorum.run(store.acquire(both, ALICE, "", TTL, false)))).isPresent();
+    assertThat(busy(quorum.run(store.acquire(new AcquireRequest(both, ALICE, "", TTL, false)))))
+        .isPresent();
     quorum.advanceTime(SECOND);
 
     assertThat(quorum.membersHolding(ALICE)).containsExactly(2, 3);
@@ -647,7 +685,8 @@ class QuorumMajorityTest {
   void acquireNeedsMajorityWithoutOtherHolder() {
     hold(1, BOB, TTL);
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
 
     hold(2, BOB, TTL);
     assertThat(busy(quorum.acquire(store, ALICE))).isPresent();
@@ -662,7 +701,9 @@ class QuorumMajorityTest {
     quorum.member(2).is(slow(Duration.ZERO, Duration.ofMillis(295), quorum.time));
 
     StoreFailure failure =
-        quorum.runForOneSecond(store.acquire(A, ALICE, "", ttl, false)).failure();
+        quorum
+            .runForOneSecond(store.acquire(new AcquireRequest(A, ALICE, "", ttl, false)))
+            .failure();
 
     assertThat(failure.isTransient()).isTrue();
     assertThat(failure).hasMessageContaining("ttl");
@@ -673,7 +714,10 @@ class QuorumMajorityTest {
   void busyReportsTimeUntilMajorityIsFree() {
     hold(1, BOB, Duration.ofSeconds(5));
     hold(2, BOB, Duration.ofSeconds(7));
-    assertThat(busy(quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false))))
+    assertThat(
+            busy(
+                quorum.runForOneSecond(
+                    store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)))))
         .contains(Duration.ofSeconds(5));
   }
 
@@ -682,12 +726,12 @@ class QuorumMajorityTest {
     QuorumLockStore other = quorum.store();
     hold(2, BOB, TTL);
     hold(3, BOB, TTL);
-    Result<Grant> mine = quorum.run(store.acquire(A, ALICE, "", TTL, false));
+    Result<Grant> mine = quorum.run(store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)));
     assertThat(mine.isPending()).isTrue();
 
     // The attempt that got the other members gives up.
-    quorum.member(2).memory().release(A, BOB, Duration.ZERO).block();
-    quorum.member(3).memory().release(A, BOB, Duration.ZERO).block();
+    quorum.member(2).memory().release(new ReleaseRequest(A, BOB, Duration.ZERO)).block();
+    quorum.member(3).memory().release(new ReleaseRequest(A, BOB, Duration.ZERO)).block();
     quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(isGranted(mine)).isTrue();
@@ -704,7 +748,7 @@ class QuorumMajorityTest {
     Result<Grant> mine = quorum.acquire(store, ALICE);
     assertThat(mine.isPending()).isTrue();
 
-    quorum.member(2).memory().release(A, BOB, Duration.ZERO).block();
+    quorum.member(2).memory().release(new ReleaseRequest(A, BOB, Duration.ZERO)).block();
     quorum.advanceTime(Duration.ofMillis(1));
 
     assertThat(isGranted(mine)).isTrue();
@@ -723,7 +767,8 @@ class QuorumMajorityTest {
   void missedReleaseIsRepeatedUntilMemberRecovers() {
     quorum.acquire(store, ALICE);
     quorum.member(3).is(down());
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
     assertThat(quorum.membersHolding(ALICE)).containsExactly(3);
 
     quorum.advanceTime(SECOND);
@@ -739,7 +784,7 @@ class QuorumMajorityTest {
     quorum.acquire(store, ALICE);
     quorum.member(2).is(down());
     quorum.member(3).is(down());
-    quorum.run(store.release(A, ALICE, Duration.ZERO)).failure();
+    quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).failure();
     assertThat(quorum.membersHolding(ALICE)).containsExactly(2, 3);
 
     quorum.member(2).recover();
@@ -754,7 +799,7 @@ class QuorumMajorityTest {
     QuorumLockStore store = quorum.store(Duration.ofMinutes(2), builder -> builder);
     quorum.acquire(store, ALICE);
     quorum.member(3).is(down());
-    quorum.run(store.release(A, ALICE, Duration.ZERO));
+    quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO)));
 
     quorum.advanceTime(Duration.ofSeconds(119));
     assertThat(VirtualQuorum.unconfirmedReleases(store)).isEqualTo(1);
@@ -769,9 +814,11 @@ class QuorumMajorityTest {
   @Test
   void failingMemberIsProbedWithOneOfManyPendingReleases() {
     for (int i = 0; i < 100; i++) {
-      quorum.run(store.acquire(A, "Crowd-Crowd-Crowd-C" + (100 + i), "", TTL, false));
+      quorum.run(
+          store.acquire(new AcquireRequest(A, "Crowd-Crowd-Crowd-C" + (100 + i), "", TTL, false)));
       quorum.member(3).is(down());
-      quorum.run(store.release(A, "Crowd-Crowd-Crowd-C" + (100 + i), Duration.ZERO));
+      quorum.run(
+          store.release(new ReleaseRequest(A, "Crowd-Crowd-Crowd-C" + (100 + i), Duration.ZERO)));
       quorum.member(3).recover();
       quorum.member(3).memory().forceRelease("a").block();
       quorum.member(3).is(down());
@@ -810,7 +857,8 @@ class QuorumMajorityTest {
     warmUp();
     quorum.member(3).is(slow(SECOND, SECOND, quorum.time));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
 
     quorum.advanceTime(SECOND.plusMillis(1));
     assertThat(quorum.membersHolding(ALICE)).containsExactly(3);
@@ -842,9 +890,9 @@ class QuorumMajorityTest {
   void callQueuedBeyondTimeoutIsNeverSent() {
     quorum.acquire(store, ALICE);
     quorum.member(3).is(slow(SECOND, SECOND, quorum.time));
-    quorum.run(store.extend(A, ALICE, TTL));
-    quorum.run(store.extend(A, ALICE, TTL));
-    quorum.run(store.extend(A, ALICE, TTL.dividedBy(2)));
+    quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL)));
+    quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL)));
+    quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL.dividedBy(2))));
 
     quorum.advanceTime(SECOND.multipliedBy(5));
 
@@ -858,7 +906,8 @@ class QuorumMajorityTest {
     quorum.member(3).is(slow(oneWayDelay, oneWayDelay, quorum.time));
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
 
     quorum.advanceTime(SECOND);
 
@@ -874,7 +923,7 @@ class QuorumMajorityTest {
     Duration oneWayDelay = SECOND.dividedBy(10);
     quorum.member(1).is(slow(oneWayDelay, oneWayDelay, quorum.time));
     quorum.member(2).is(slow(oneWayDelay, oneWayDelay, quorum.time));
-    Result<Boolean> extended = quorum.run(store.extend(A, ALICE, TTL));
+    Result<Boolean> extended = quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL)));
     quorum.advanceTime(
         oneWayDelay.multipliedBy(
             3)); // By now the repair has queried a member for the value to restore.
@@ -882,7 +931,8 @@ class QuorumMajorityTest {
     quorum.member(1).recover();
     quorum.member(2).recover();
 
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
     quorum.advanceTime(SECOND.dividedBy(2));
 
     assertThat(quorum.membersHolding(ALICE)).isEmpty();
@@ -894,7 +944,8 @@ class QuorumMajorityTest {
     quorum.member(1).memory().forceRelease("a").block();
     quorum.member(2).memory().forceRelease("a").block();
 
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isFalse();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isFalse();
     assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
@@ -926,7 +977,7 @@ class QuorumMajorityTest {
     assertThat(isGranted(five.acquire(store, ALICE))).isTrue();
 
     five.member(2).is(down());
-    assertThat(five.run(store.extend(A, ALICE, TTL)).failure())
+    assertThat(five.run(store.extend(new ExtendRequest(A, ALICE, TTL))).failure())
         .hasMessageContaining("2 of 5")
         .hasMessageContaining("3 are needed");
   }
@@ -945,7 +996,8 @@ class QuorumMajorityTest {
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     quorum.member(2).is(unknownReply());
 
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
     quorum.member(2).recover();
     quorum.advanceTime(SECOND.multipliedBy(2));
 
@@ -957,7 +1009,8 @@ class QuorumMajorityTest {
     assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
     quorum.member(2).is(TestMember.fails(Reason.SERVER_STATE, false));
 
-    assertThat(quorum.run(store.release(A, ALICE, Duration.ZERO)).value()).isTrue();
+    assertThat(quorum.run(store.release(new ReleaseRequest(A, ALICE, Duration.ZERO))).value())
+        .isTrue();
     quorum.advanceTime(SECOND.multipliedBy(2));
 
     assertThat(quorum.member(2).count("release")).isOne();

@@ -4,6 +4,7 @@ package io.monolock.quorum;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Holder;
 import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
@@ -85,7 +86,12 @@ class QuorumOnRedisContractTest implements LockStoreContract, SharingContract {
     Duration limit = Duration.ofSeconds(30);
     store
         .acquire(
-            LockKeys.of("monolock:job"), VirtualQuorum.ALICE, "pod-a", Duration.ofHours(1), true)
+            new AcquireRequest(
+                LockKeys.of("monolock:job"),
+                VirtualQuorum.ALICE,
+                "pod-a",
+                Duration.ofHours(1),
+                true))
         .block(limit);
 
     assertThat(store.list("monolock:").collectList().block(limit))

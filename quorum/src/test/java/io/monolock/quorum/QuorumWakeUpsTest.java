@@ -8,6 +8,7 @@ import static io.monolock.quorum.VirtualQuorum.BOB;
 import static io.monolock.quorum.VirtualQuorum.TTL;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,7 +28,7 @@ class QuorumWakeUpsTest {
   private final QuorumLockStore store = quorum.store(TTL, builder -> builder.random(() -> 0));
 
   private final List<LockKeys> wakeUps = new ArrayList<>();
-  private final Disposable waiting = store.wakeUps(A).subscribe(wakeUps::add);
+  private final Disposable waiting = store.wakeUps(A, null).subscribe(wakeUps::add);
 
   @Test
   void anyMemberWakesWaiter() {
@@ -68,7 +69,7 @@ class QuorumWakeUpsTest {
     QuorumLockStore another = quorum.store(TTL, builder -> builder.random(new Random(1)));
     List<LockKeys> early = new ArrayList<>();
     for (int i = 0; i < 100; i++) {
-      another.wakeUps(A).subscribe(early::add);
+      another.wakeUps(A, null).subscribe(early::add);
     }
 
     quorum.members.forEach(member -> member.wake(A));
@@ -102,8 +103,8 @@ class QuorumWakeUpsTest {
   /** Otherwise a waiter would keep waking itself. */
   @Test
   void rollbackOfFailedAttemptWakesNoWaiter() {
-    quorum.member(1).memory().acquire(A, BOB, "", TTL, false).block();
-    quorum.member(2).memory().acquire(A, BOB, "", TTL, false).block();
+    quorum.member(1).memory().acquire(new AcquireRequest(A, BOB, "", TTL, false)).block();
+    quorum.member(2).memory().acquire(new AcquireRequest(A, BOB, "", TTL, false)).block();
     quorum.acquire(store, ALICE);
 
     quorum.member(3).wake(A);
@@ -117,7 +118,7 @@ class QuorumWakeUpsTest {
 
   @Test
   void departedWaitersLeaveNoStateBehind() {
-    Disposable another = store.wakeUps(A).subscribe();
+    Disposable another = store.wakeUps(A, null).subscribe();
     assertThat(VirtualQuorum.activeEntries(store)).isEqualTo(1);
     another.dispose();
     assertThat(VirtualQuorum.activeEntries(store)).isEqualTo(1);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.Set;
 import reactor.core.publisher.Flux;
@@ -32,11 +34,10 @@ final class RemoteMember extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Grant> acquire(AcquireRequest request) {
     boolean isWaiter = pushes.currentSubscriberCount() > 0;
     return remote(
-        super.acquire(keys, token, metadata, ttl, fenced)
+        super.acquire(request)
             .doOnNext(
                 grant -> {
                   pushIf(grant instanceof Grant.Granted);
@@ -47,12 +48,12 @@ final class RemoteMember extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return remote(super.release(keys, token, keepFor).doOnNext(this::pushIf));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return remote(super.release(request).doOnNext(this::pushIf));
   }
 
   @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
+  public Flux<LockKeys> wakeUps(LockKeys keys, String token) {
     return pushes
         .asFlux()
         .flatMap(any -> Mono.just(keys).delayElement(oneWay, timer))

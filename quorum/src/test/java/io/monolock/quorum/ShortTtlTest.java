@@ -4,6 +4,7 @@ package io.monolock.quorum;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
@@ -43,7 +44,11 @@ class ShortTtlTest {
     store.declareNew().block();
 
     Grant grant =
-        store.acquire(LockKeys.of("a"), "A".repeat(22), "", Duration.ofMillis(1), false).block();
+        store
+            .acquire(
+                new AcquireRequest(
+                    LockKeys.of("a"), "A".repeat(22), "", Duration.ofMillis(1), false))
+            .block();
 
     assertThat(grant).isInstanceOf(Grant.Granted.class);
   }

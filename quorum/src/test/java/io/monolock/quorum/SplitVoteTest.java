@@ -19,6 +19,8 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.quorum.VirtualQuorum.Result;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -66,7 +68,10 @@ class SplitVoteTest {
       for (int i = 0; i < PROCESSES; i++) {
         Duration ttl = TTL.minusSeconds(ttlsDiffer ? i : 0);
         results.add(
-            quorum.run(stores.get(i).acquire(A, String.valueOf(i).repeat(22), "", ttl, false)));
+            quorum.run(
+                stores
+                    .get(i)
+                    .acquire(new AcquireRequest(A, String.valueOf(i).repeat(22), "", ttl, false))));
       }
       quorum.advanceTime(ofSeconds(2));
 
@@ -111,8 +116,8 @@ class SplitVoteTest {
   void attemptThatAwaitsFirstMemberBlocksNoContender() {
     VirtualQuorum quorum = withDistantFirstMember();
     QuorumLockStore store = connect(quorum, quorum.store());
-    quorum.member(1).memory().acquire(A, ALICE, "", TTL, false).block();
-    quorum.member(2).memory().acquire(A, ALICE, "", TTL, false).block();
+    quorum.member(1).memory().acquire(new AcquireRequest(A, ALICE, "", TTL, false)).block();
+    quorum.member(2).memory().acquire(new AcquireRequest(A, ALICE, "", TTL, false)).block();
 
     Result<Grant> result = quorum.acquire(store, BOB);
 
@@ -127,8 +132,8 @@ class SplitVoteTest {
   void shortWaitIsRefusedWithoutFirstMember() {
     VirtualQuorum quorum = withDistantFirstMember();
     QuorumLockStore store = connect(quorum, quorum.store());
-    quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false));
-    quorum.run(store.extend(A, ALICE, TTL));
+    quorum.runForOneSecond(store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)));
+    quorum.run(store.extend(new ExtendRequest(A, ALICE, TTL)));
     ReactiveLocker locker =
         ReactiveLocker.builder(store).timer(quorum.time).publishOn(quorum.time).build();
 
@@ -146,7 +151,7 @@ class SplitVoteTest {
 
   /** Lets the store measure the round trips. */
   private static QuorumLockStore connect(VirtualQuorum quorum, QuorumLockStore store) {
-    quorum.runForOneSecond(store.acquire(B, ALICE, "", TTL, false));
+    quorum.runForOneSecond(store.acquire(new AcquireRequest(B, ALICE, "", TTL, false)));
     return store;
   }
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.Incarnation;
@@ -10,6 +12,8 @@ import io.monolock.store.LockInfo;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.QuorumMember;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreHealth;
 import io.monolock.store.StoreProblem.Reason;
@@ -168,9 +172,8 @@ final class TestMember implements LockStore {
   public LockStore in(Mode mode) {
     return new DelegatingLockStore(memory.in(mode)) {
       @Override
-      public Mono<Grant> acquire(
-          LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-        return call("acquire", () -> super.acquire(keys, token, metadata, ttl, fenced));
+      public Mono<Grant> acquire(AcquireRequest request) {
+        return call("acquire", () -> super.acquire(request));
       }
     };
   }
@@ -184,10 +187,8 @@ final class TestMember implements LockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return call(
-        "acquire", () -> memory.acquire(keys, token, metadata, ttl, fenced).map(this::reported));
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return call("acquire", () -> memory.acquire(request).map(this::reported));
   }
 
   private Grant reported(Grant grant) {
@@ -200,13 +201,13 @@ final class TestMember implements LockStore {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return call("extend", () -> memory.extend(keys, token, ttl));
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return call("extend", () -> memory.extend(request));
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return call("release", () -> memory.release(keys, token, keepFor));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return call("release", () -> memory.release(request));
   }
 
   @Override
@@ -215,18 +216,18 @@ final class TestMember implements LockStore {
   }
 
   @Override
-  public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-    return call("raiseFence", () -> memory.raiseFence(keys, token, number));
-  }
+  public QuorumMember becomeMember() {
+    return new QuorumMember() {
+      @Override
+      public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
+        return call("raiseFence", () -> memory.becomeMember().raiseFence(keys, token, number));
+      }
 
-  @Override
-  public void becomeMember() {
-    memory.becomeMember();
-  }
-
-  @Override
-  public Mono<Void> declareNew() {
-    return call("declareNew", () -> memory.declareNew());
+      @Override
+      public Mono<Void> declareNew() {
+        return call("declareNew", () -> memory.becomeMember().declareNew());
+      }
+    };
   }
 
   @Override
@@ -250,7 +251,7 @@ final class TestMember implements LockStore {
   }
 
   @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
+  public Flux<LockKeys> wakeUps(LockKeys keys, String token) {
     return wakeUps
         .asFlux()
         .filter(keys::equals)

@@ -15,7 +15,9 @@ import static java.time.Duration.ofMillis;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.monolock.quorum.VirtualQuorum.Result;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.stream.Stream;
@@ -33,18 +35,21 @@ class TooFewVotersTest {
   /** Restarts members, and lets the store learn that from their grants. */
   private void restart(Integer... members) {
     Stream.of(members).forEach(number -> quorum.member(number).restartEmpty());
-    quorum.runForOneSecond(store.acquire(B, ALICE, "", TTL, false));
+    quorum.runForOneSecond(store.acquire(new AcquireRequest(B, ALICE, "", TTL, false)));
   }
 
   private void contenderHasFirst(int members) {
     quorum
         .members
         .subList(0, members)
-        .forEach(member -> quorum.run(member.memory().acquire(A, BOB, "", ofHours(1), false)));
+        .forEach(
+            member ->
+                quorum.run(
+                    member.memory().acquire(new AcquireRequest(A, BOB, "", ofHours(1), false))));
   }
 
   private Result<Grant> attempt() {
-    return quorum.runForOneSecond(store.acquire(A, ALICE, "", TTL, false));
+    return quorum.runForOneSecond(store.acquire(new AcquireRequest(A, ALICE, "", TTL, false)));
   }
 
   /** Each contender's grants last for 100 ms, until its rollback. */
@@ -59,8 +64,8 @@ class TooFewVotersTest {
                 member ->
                     member
                         .memory()
-                        .release(A, BOB, Duration.ZERO)
-                        .then(member.memory().acquire(A, BOB, "", TTL, false)))
+                        .release(new ReleaseRequest(A, BOB, Duration.ZERO))
+                        .then(member.memory().acquire(new AcquireRequest(A, BOB, "", TTL, false))))
             .then());
 
     assertThat(attempt().failure()).hasMessageContaining("1 of 3 members may vote");
@@ -122,7 +127,7 @@ class TooFewVotersTest {
   void wokenWaiterGetsAStoreError() {
     restart(2, 3);
     contenderHasFirst(1);
-    quorum.run(store.wakeUps(A).then());
+    quorum.run(store.wakeUps(A, null).then());
     quorum.member(1).wake(A);
 
     assertThat(attempt().failure().reason()).isEqualTo(Reason.SERVER_STATE);

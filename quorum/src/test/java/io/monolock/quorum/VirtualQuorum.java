@@ -3,6 +3,7 @@ package io.monolock.quorum;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
@@ -34,7 +35,7 @@ final class VirtualQuorum {
 
   VirtualQuorum(int size) {
     members = Stream.generate(() -> new TestMember(time)).limit(size).toList();
-    members.forEach(member -> member.memory().declareNew().block());
+    members.forEach(member -> member.memory().becomeMember().declareNew().block());
   }
 
   /** Creates a store whose largest TTL is {@link #TTL}. */
@@ -108,7 +109,7 @@ final class VirtualQuorum {
   }
 
   Result<Grant> acquire(QuorumLockStore store, String token) {
-    return run(store.acquire(A, token, "", TTL, false));
+    return run(store.acquire(new AcquireRequest(A, token, "", TTL, false)));
   }
 
   /** Counts the key sets that have waiters plus the tokens that have calls in flight. */

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.InVirtualTime;
-import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -30,8 +30,8 @@ class DiscardedValuesTest extends InVirtualTime {
       builder(
               new DelegatingLockStore(memory) {
                 @Override
-                public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-                  return super.release(keys, token, keepFor).delayElement(RELEASE_TIME, time);
+                public Mono<Boolean> release(ReleaseRequest request) {
+                  return super.release(request).delayElement(RELEASE_TIME, time);
                 }
               })
           .build();

@@ -10,10 +10,10 @@ import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.InVirtualTime.SignalProbe;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
@@ -182,11 +182,10 @@ class OncePerTest {
           private long idleAt;
 
           @Override
-          public Mono<Grant> acquire(
-              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+          public Mono<Grant> acquire(AcquireRequest request) {
             long now = env.time.now(MILLISECONDS);
             idleAt = Math.max(idleAt, now) + millis;
-            return super.acquire(keys, token, metadata, ttl, fenced)
+            return super.acquire(request)
                 .delaySubscription(Duration.ofMillis(idleAt - now), env.time);
           }
         };

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.reactor;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
@@ -62,19 +65,18 @@ final class PartlyFailingStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return write(keys, super.acquire(keys, token, metadata, ttl, fenced));
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return write(request.keys(), super.acquire(request));
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return write(keys, super.extend(keys, token, ttl));
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return write(request.keys(), super.extend(request));
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return write(keys, super.release(keys, token, keepFor));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return write(request.keys(), super.release(request));
   }
 
   /** Leaves the store open for the other instances. */

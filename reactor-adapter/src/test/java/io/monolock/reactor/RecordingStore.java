@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.reactor;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import java.util.List;
@@ -34,19 +37,18 @@ final class RecordingStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return call("acquire", keys, super.acquire(keys, token, metadata, ttl, fenced));
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return call("acquire", request.keys(), super.acquire(request));
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return call("extend", keys, super.extend(keys, token, ttl));
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return call("extend", request.keys(), super.extend(request));
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return call("release", keys, super.release(keys, token, keepFor));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return call("release", request.keys(), super.release(request));
   }
 
   @Override

@@ -8,12 +8,12 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import io.monolock.Lock;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.spring.aop.LockedAutoConfiguration;
 import io.monolock.spring.metrics.MetricsAutoConfiguration;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
-import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -66,10 +66,8 @@ public final class OverloadedApplication {
   private static LockStore slow(LockStore redis) {
     return new DelegatingLockStore(redis) {
       @Override
-      public Mono<Grant> acquire(
-          LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-        return super.acquire(keys, token, metadata, ttl, fenced)
-            .delayElement(Duration.ofMillis(500));
+      public Mono<Grant> acquire(AcquireRequest request) {
+        return super.acquire(request).delayElement(Duration.ofMillis(500));
       }
     };
   }

@@ -2,6 +2,7 @@
 package io.monolock.engine.lease;
 
 import io.monolock.engine.runtime.EngineContext;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockKeys;
 import java.time.Duration;
 import reactor.core.publisher.Mono;
@@ -32,7 +33,7 @@ public abstract class ExtendCommand extends LeaseCommand<Boolean> {
 
   @Override
   protected final Mono<Boolean> call() {
-    return lease().store().extend(keys(), lease().token(), ttl);
+    return lease().store().extend(new ExtendRequest(keys(), lease().token(), ttl));
   }
 
   @Override

@@ -4,7 +4,8 @@ package io.monolock.engine.lease;
 import static java.util.Objects.requireNonNull;
 
 import io.monolock.engine.runtime.Failures;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
@@ -31,8 +32,11 @@ final class PartitionedStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return least(keys, part -> store.extend(part, token, ttl), false);
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return least(
+        request.keys(),
+        part -> store.extend(new ExtendRequest(part, request.token(), request.ttl())),
+        false);
   }
 
   @Override

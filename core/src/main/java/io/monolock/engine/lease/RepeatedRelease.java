@@ -5,6 +5,7 @@ import io.monolock.LockOptions;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.StoreCommand;
 import io.monolock.store.LockKeys;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
 import org.slf4j.Logger;
@@ -67,7 +68,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
 
   @Override
   protected Mono<Boolean> call() {
-    return lease.store().release(keys, lease.token(), keepFor);
+    return lease.store().release(new ReleaseRequest(keys, lease.token(), keepFor));
   }
 
   @Override

@@ -9,14 +9,13 @@ import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.Nanos;
-import io.monolock.internal.CallHint;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -63,8 +62,7 @@ final class Attempt extends LeaseCommand<Grant> {
   private final boolean parked;
   private final LockStore store;
 
-  /** Null if the attempt does not join the store's queue. */
-  private final @Nullable Turn turn;
+  private final AcquireRequest request;
 
   private final @Nullable LeaseCommand<Boolean> source;
   private final AttemptThrottle throttle;
@@ -93,7 +91,7 @@ final class Attempt extends LeaseCommand<Grant> {
         lease,
         parked ? Kind.PARKED : Kind.ACQUIRE,
         place.waiter().keys(),
-        contextOf(place.waiter()));
+        place.waiter().acquisition().context());
     WaitQueues queues = place.queue().queues();
     this.engine = queues.engine();
     this.queue = place.queue();
@@ -102,7 +100,15 @@ final class Attempt extends LeaseCommand<Grant> {
     this.plan = plan;
     this.parked = parked;
     this.store = plan.promoted() ? queues.fairView().store() : waiter.call().store();
-    this.turn = plan.joins() ? place.turnSince(plan.waitingSince()) : null;
+    this.request =
+        new AcquireRequest(
+            keys(),
+            lease.token(),
+            waiter.options().metadata(),
+            waiter.options().initialTtl(),
+            waiter.options().fenced(),
+            plan.joins() ? place.turnSince(plan.waitingSince()) : null,
+            !waiter.call().isSingleAttempt());
     this.source = source;
     this.throttle = queue.throttle();
     this.counted = parked ? null : throttle.onAttemptStarted();
@@ -110,11 +116,6 @@ final class Attempt extends LeaseCommand<Grant> {
     this.sequence = queues.nextSequence();
     this.ownLeasesMark = queues.leases().ownLeases().mark();
     this.requestedAt = engine.now();
-  }
-
-  private static Context contextOf(Waiter waiter) {
-    Context context = waiter.acquisition().context();
-    return waiter.call().isSingleAttempt() ? context : CallHint.WAITER.addTo(context);
   }
 
   Waiter waiter() {
@@ -228,7 +229,7 @@ final class Attempt extends LeaseCommand<Grant> {
 
   /** Removes the entry that this attempt has, or may still create, in the store's queue. */
   void leaveStoreQueue() {
-    if (turn != null && leave == null) {
+    if (plan.joins() && leave == null) {
       leave = new LeaveCommand(lease(), keys(), currentContext());
       leave.startTimeout();
       lease().submit(leave);
@@ -261,21 +262,10 @@ final class Attempt extends LeaseCommand<Grant> {
 
   @Override
   protected Mono<Grant> call() {
-    return source == null ? acquire() : transferFrom(source);
-  }
-
-  private Mono<Grant> acquire() {
-    String token = lease().token();
-    LockOptions options = options();
-    if (parked) {
-      return store
-          .park(keys(), token, options.metadata(), options.initialTtl(), options.fenced())
-          .defaultIfEmpty(NOT_PARKED);
+    if (source != null) {
+      return transferFrom(source);
     }
-    return turn == null
-        ? store.acquire(keys(), token, options.metadata(), options.initialTtl(), options.fenced())
-        : store.acquire(
-            keys(), token, options.metadata(), options.initialTtl(), options.fenced(), turn);
+    return parked ? store.park(request).defaultIfEmpty(NOT_PARKED) : store.acquire(request);
   }
 
   /** Splits the response of a transfer between the release and this attempt. */
@@ -283,7 +273,8 @@ final class Attempt extends LeaseCommand<Grant> {
     return new DirectMono<>(
         subscriber -> {
           try {
-            transfer(release.lease().token())
+            store
+                .transfer(release.lease().token(), request)
                 .single()
                 .doOnNext(transfer -> release.onNext(transfer.released()))
                 .doOnError(release::onError)
@@ -294,16 +285,6 @@ final class Attempt extends LeaseCommand<Grant> {
             throw e;
           }
         });
-  }
-
-  private Mono<Transfer> transfer(String from) {
-    String to = lease().token();
-    LockOptions options = options();
-    return turn == null
-        ? store.transfer(
-            keys(), from, to, options.metadata(), options.initialTtl(), options.fenced())
-        : store.transfer(
-            keys(), from, to, options.metadata(), options.initialTtl(), options.fenced(), turn);
   }
 
   @Override

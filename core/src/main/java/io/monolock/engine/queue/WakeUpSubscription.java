@@ -4,7 +4,6 @@ package io.monolock.engine.queue;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.EngineLock;
 import io.monolock.store.LockKeys;
-import io.monolock.store.WaiterToken;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,8 +69,7 @@ final class WakeUpSubscription {
       subscription.replace(
           engine
               .store()
-              .wakeUps(keys)
-              .contextWrite(WaiterToken.context(token))
+              .wakeUps(keys, token)
               .subscribe(
                   changed -> lock.run(this::onSignal),
                   error -> lock.run(() -> onTerminated(error)),

@@ -7,10 +7,10 @@ import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest;
-import io.monolock.store.Extension;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
-import java.time.Duration;
+import io.monolock.store.ReleaseRequest;
 import java.util.List;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -50,13 +50,15 @@ final class FairLocks extends QueuedLocks {
   }
 
   @Override
-  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+  public Flux<ExtendRequest.Result> extendAll(List<ExtendRequest> extensions) {
     return store.extendAll(extensions);
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    Mono<Boolean> release = store.release(keys, token, keepFor);
-    return keepFor.isZero() ? queues.parked().signalAfter(release, keys, 1, 1) : release;
+  public Mono<Boolean> release(ReleaseRequest request) {
+    Mono<Boolean> release = store.release(request);
+    return request.keepFor().isZero()
+        ? queues.parked().signalAfter(release, request.keys(), 1, 1)
+        : release;
   }
 }

@@ -8,6 +8,7 @@ import static io.monolock.redis.command.KeyNames.OVERFLOW;
 import static io.monolock.redis.command.KeyNames.QUEUE;
 import static io.monolock.redis.command.ScriptReplies.waited;
 
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
@@ -20,7 +21,7 @@ import io.monolock.redis.waiting.QueueGate.Admission;
 import io.monolock.redis.waiting.QueueGate;
 import io.monolock.redis.waiting.QueueWatch;
 import io.monolock.redis.waiting.WakeUps;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -49,15 +50,6 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
   private static final String KEEP_ENTRY = "1";
   private static final String NEW_ENTRY = "2";
   private static final String PARKED = "3";
-
-  /** The parameters of an acquisition; without a turn, a refusal does not queue the caller. */
-  record Request(
-      LockKeys keys,
-      String token,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      @Nullable Turn turn) {}
 
   /** The local state of a store's FIFO queues, which all its views share. */
   record Queues(
@@ -107,23 +99,12 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
   /** See {@link ScriptStore#touch}. */
   abstract ScriptRequest touch(LockKeys keys, String token);
 
-  void onRefused(Request request, Reply reply) {}
+  void onRefused(AcquireRequest request, Reply reply) {}
 
   // Operations
 
   @Override
-  public final Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return acquire(new Request(keys, token, metadata, ttl, fenced, null));
-  }
-
-  @Override
-  public final Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return acquire(new Request(keys, token, metadata, ttl, fenced, turn));
-  }
-
-  Mono<Grant> acquire(Request request) {
+  public Mono<Grant> acquire(AcquireRequest request) {
     return Mono.defer(
         () -> {
           WakeUps.Attempt attempt = register(request);
@@ -134,26 +115,24 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
                     .map(reply -> onReply(request, reply));
             case REFUSE -> Mono.just(QueueGate.REFUSAL);
             case LEAVE_AND_REFUSE ->
-                removeEntry(request.keys, request.token).thenReturn(QueueGate.REFUSAL);
+                removeEntry(request.keys(), request.token()).thenReturn(QueueGate.REFUSAL);
           };
         });
   }
 
   @Override
-  public Mono<Grant> park(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Grant> park(AcquireRequest attempt) {
     return Mono.defer(
         () -> {
-          if (keys.size() > 1 || !queues.parked.isAvailable()) {
+          if (attempt.keys().size() > 1 || !queues.parked.isAvailable()) {
             return Mono.empty();
           }
-          Request request =
-              new Request(keys, token, metadata, ttl, fenced, new Turn(Duration.ZERO, true));
+          AcquireRequest request = attempt.withTurn(new Turn(Duration.ZERO, true));
           return queues
               .parked
               .park(
-                  keys,
-                  token,
+                  request.keys(),
+                  request.token(),
                   maxHolders(),
                   grants,
                   names(request),
@@ -163,28 +142,13 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
   }
 
   @Override
-  public final Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return transfersAtomically(fenced)
-        ? transfer(from, new Request(keys, to, metadata, ttl, fenced, null))
-        : super.transfer(keys, from, to, metadata, ttl, fenced);
+  public final Mono<Transfer> transfer(String from, AcquireRequest next) {
+    return transfersAtomically(next.fenced())
+        ? transferAtomically(from, next)
+        : super.transfer(from, next);
   }
 
-  @Override
-  public final Mono<Transfer> transfer(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      Turn next) {
-    return transfersAtomically(fenced)
-        ? transfer(from, new Request(keys, to, metadata, ttl, fenced, next))
-        : super.transfer(keys, from, to, metadata, ttl, fenced, next);
-  }
-
-  Mono<Transfer> transfer(String from, Request next) {
+  Mono<Transfer> transferAtomically(String from, AcquireRequest next) {
     return Mono.defer(
         () -> {
           Admission unused = admit(next, null);
@@ -196,21 +160,21 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
                   args(next).with("from", from),
                   reply -> onTransferReply(next, watch, reply),
                   () -> acquire(next),
-                  () -> touch(next.keys, next.token));
-          return queues.parked.signalAfter(call, next.keys, maxHolders(), 1);
+                  () -> touch(next.keys(), next.token()));
+          return queues.parked.signalAfter(call, next.keys(), maxHolders(), 1);
         });
   }
 
-  private Grant onTransferReply(Request next, @Nullable QueueWatch watch, Reply reply) {
+  private Grant onTransferReply(AcquireRequest next, @Nullable QueueWatch watch, Reply reply) {
     if (watch != null) {
       watch.onReply(reply, false);
     }
     return onAnswer(next, reply);
   }
 
-  private WakeUps.@Nullable Attempt register(Request request) {
-    WakeUps.Attempt attempt = queues.wakeUps.attempt(request.keys, request.token);
-    if (attempt != null && request.turn != null) {
+  private WakeUps.@Nullable Attempt register(AcquireRequest request) {
+    WakeUps.Attempt attempt = queues.wakeUps.attempt(request.keys(), request.token());
+    if (attempt != null && request.turn() != null) {
       attempt.joinsQueue();
     } else if (attempt != null) {
       attempt.bypassesQueue();
@@ -218,57 +182,56 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
     return attempt;
   }
 
-  private Admission admit(Request request, @Nullable Runnable wake) {
-    return gate == null || request.turn == null
+  private Admission admit(AcquireRequest request, @Nullable Runnable wake) {
+    Turn turn = request.turn();
+    return gate == null || turn == null
         ? Admission.SEND
-        : gate.admit(request.keys, request.token, request.turn, maxHolders(), wake);
+        : gate.admit(request.keys(), request.token(), turn, maxHolders(), wake);
   }
 
-  private Grant onReply(Request request, Reply reply) {
+  private Grant onReply(AcquireRequest request, Reply reply) {
     if (gate != null && reply.holdsSomeKeys()) {
-      gate.exempt(request.keys, request.token);
+      gate.exempt(request.keys(), request.token());
     } else if (!reply.isGranted()) {
       onRefused(request, reply);
     }
     return onAnswer(request, reply);
   }
 
-  private Grant onAnswer(Request request, Reply reply) {
-    if (gate != null && request.turn != null && reply.isGranted()) {
-      gate.granted(request.keys, request.token);
-      queues.parked.unpark(request.keys, request.token);
+  private Grant onAnswer(AcquireRequest request, Reply reply) {
+    if (gate != null && request.turn() != null && reply.isGranted()) {
+      gate.granted(request.keys(), request.token());
+      queues.parked.unpark(request.keys(), request.token());
     }
-    return reply.grant(request.fenced);
+    return reply.grant(request.fenced());
   }
 
-  private @Nullable QueueWatch watch(Request request, WakeUps.@Nullable Attempt attempt) {
-    return attempt != null && scripts.openTracked(request.keys)
+  private @Nullable QueueWatch watch(AcquireRequest request, WakeUps.@Nullable Attempt attempt) {
+    return attempt != null && scripts.openTracked(request.keys())
         ? new QueueWatch(
             scripts,
             queues.scheduler,
-            request.keys,
+            request.keys(),
             attempt,
-            request.turn != null,
+            request.turn() != null,
             watchesHolders())
         : null;
   }
 
-  private String[] names(Request request) {
+  private String[] names(AcquireRequest request) {
     List<String> suffixes = new ArrayList<>(List.of(HOLDERS, ABOUT, QUEUE, OVERFLOW));
-    if (request.turn != null) {
-      suffixes.add(KeyNames.ticket(request.token));
+    if (request.turn() != null) {
+      suffixes.add(KeyNames.ticket(request.token()));
     }
-    if (request.fenced) {
+    if (request.fenced()) {
       suffixes.add(FENCE);
     }
-    return scripts.keyNames().of(request.keys, suffixes.toArray(String[]::new));
+    return scripts.keyNames().of(request.keys(), suffixes.toArray(String[]::new));
   }
 
-  private ScriptArgs args(Request request) {
-    Turn turn = request.turn;
-    return withRoom(
-            ScriptStore.grantArgs(
-                grants.acquire(), request.token, request.metadata, request.ttl, request.fenced))
+  private ScriptArgs args(AcquireRequest request) {
+    Turn turn = request.turn();
+    return withRoom(ScriptStore.grantArgs(grants.acquire(), request))
         .with("waited", waited(turn))
         .with("entry", turn == null ? NO_ENTRY : turn.hasPlace() ? KEEP_ENTRY : NEW_ENTRY);
   }

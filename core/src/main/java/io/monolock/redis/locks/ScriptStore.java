@@ -19,12 +19,15 @@ import io.monolock.redis.support.ScriptRequest.ReplyType;
 import io.monolock.redis.waiting.ParkedAttempts;
 import io.monolock.redis.waiting.QueueGate;
 import io.monolock.redis.waiting.WakeUps;
-import io.monolock.store.Extension;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.QuorumMember;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.store.Transfer;
@@ -42,7 +45,7 @@ import reactor.core.scheduler.Scheduler;
  * The lock operations of the Redis store, on any {@link ScriptTransport}. This class takes non-fair
  * exclusive locks; {@link FairLocks} and {@link SharedLocks} take the others.
  */
-public final class ScriptStore implements LockStore {
+public final class ScriptStore implements LockStore, QuorumMember {
   private static final GrantScripts GRANTS =
       GrantScripts.load("acquire", "transfer", ReplyType.INTEGER);
   private static final ExtensionBatches.Scripts EXTEND = ExtensionBatches.Scripts.load("extend");
@@ -143,14 +146,13 @@ public final class ScriptStore implements LockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Grant> acquire(AcquireRequest request) {
+    LockKeys keys = request.keys();
+    String token = request.token();
+    boolean fenced = request.fenced();
     return scripts
         .acquire(
-            waiter(keys, token),
-            GRANTS,
-            names(keys, fenced),
-            grantArgs(GRANTS.acquire(), token, metadata, ttl, fenced))
+            waiter(keys, token), GRANTS, names(keys, fenced), grantArgs(GRANTS.acquire(), request))
         .map(reply -> reply.grant(fenced))
         .flatMap(
             grant ->
@@ -160,14 +162,13 @@ public final class ScriptStore implements LockStore {
   }
 
   /** Starts the arguments of a script that grants a lock. */
-  static ScriptArgs grantArgs(
-      LuaScript script, String token, String metadata, Duration ttl, boolean fenced) {
+  static ScriptArgs grantArgs(LuaScript script, AcquireRequest request) {
     return script
         .args()
-        .with("token", token)
-        .with("metadata", metadata)
-        .with("ttl", millis(ttl))
-        .with("fenced", fenced ? "1" : null);
+        .with("token", request.token())
+        .with("metadata", request.metadata())
+        .with("ttl", millis(request.ttl()))
+        .with("fenced", request.fenced() ? "1" : null);
   }
 
   /** Returns the arguments of a script that takes only an owner token. */
@@ -197,23 +198,23 @@ public final class ScriptStore implements LockStore {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return extensions.extend(keys, token, 1, ttl);
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return extensions.extend(request.keys(), request.token(), 1, request.ttl());
   }
 
   @Override
-  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+  public Flux<ExtendRequest.Result> extendAll(List<ExtendRequest> extensions) {
     return this.extensions.extendAll(extensions);
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
+  public Mono<Boolean> release(ReleaseRequest request) {
     ScriptArgs args =
         RELEASE
             .args()
-            .with("token", token)
-            .with("keepFor", keepFor.isZero() ? null : millis(keepFor));
-    return scripts.isDone(RELEASE, keyNames.of(keys), args.toArray());
+            .with("token", request.token())
+            .with("keepFor", request.keepFor().isZero() ? null : millis(request.keepFor()));
+    return scripts.isDone(RELEASE, keyNames.of(request.keys()), args.toArray());
   }
 
   @Override
@@ -224,15 +225,14 @@ public final class ScriptStore implements LockStore {
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Transfer> transfer(String from, AcquireRequest next) {
     return scripts.transfer(
         GRANTS,
-        names(keys, fenced),
-        grantArgs(GRANTS.transfer(), to, metadata, ttl, fenced).with("from", from),
-        reply -> reply.grant(fenced),
-        () -> acquire(keys, to, metadata, ttl, fenced),
-        () -> touch(REMAINING, keyNames.of(keys), to));
+        names(next.keys(), next.fenced()),
+        grantArgs(GRANTS.transfer(), next).with("from", from),
+        reply -> reply.grant(next.fenced()),
+        () -> acquire(next),
+        () -> touch(REMAINING, keyNames.of(next.keys()), next.token()));
   }
 
   /** Returns the request that confirms a transfer, for a script that reads the remaining TTL. */
@@ -264,8 +264,9 @@ public final class ScriptStore implements LockStore {
   }
 
   @Override
-  public void becomeMember() {
+  public QuorumMember becomeMember() {
     scripts.becomeMember();
+    return this;
   }
 
   @Override
@@ -274,8 +275,8 @@ public final class ScriptStore implements LockStore {
   }
 
   @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
-    return wakeUps.of(keys, keyNames.of(keys), () -> scripts.openTracked(keys));
+  public Flux<LockKeys> wakeUps(LockKeys keys, @Nullable String token) {
+    return wakeUps.of(keys, token, keyNames.of(keys), () -> scripts.openTracked(keys));
   }
 
   /** Does nothing: the transport belongs to the creator of this store. */

@@ -13,9 +13,9 @@ import io.monolock.redis.command.ScriptReplies;
 import io.monolock.redis.command.ScriptReplies.Reply;
 import io.monolock.redis.command.ScriptSender;
 import io.monolock.redis.support.LuaScript;
-import io.monolock.redis.locks.QueuedLocks.Request;
 import io.monolock.redis.waiting.ParkedAttempts;
-import io.monolock.store.Extension;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
@@ -42,7 +42,7 @@ final class SharedBatches {
   private static final ExtensionBatches.Scripts EXTEND =
       ExtensionBatches.Scripts.load("extend_shared");
 
-  private record Reader(Request request, Supplier<Mono<Grant>> alone) {}
+  private record Reader(AcquireRequest request, Supplier<Mono<Grant>> alone) {}
 
   private record Release(LockKeys keys, String token, int permits, int weight, String keepFor) {}
 
@@ -74,7 +74,7 @@ final class SharedBatches {
    *
    * @param alone the ordinary acquisition, for a reader that is not admitted with others
    */
-  Mono<Grant> acquireReader(Request request, Supplier<Mono<Grant>> alone) {
+  Mono<Grant> acquireReader(AcquireRequest request, Supplier<Mono<Grant>> alone) {
     Turn turn = request.turn();
     boolean isSimple =
         request.keys().size() == 1
@@ -95,9 +95,7 @@ final class SharedBatches {
             .map(Reader::request)
             .map(
                 one ->
-                    ScriptStore.grantArgs(
-                            ACQUIRE_READERS, one.token(), one.metadata(), one.ttl(), false)
-                        .with("waited", waited(one.turn())))
+                    ScriptStore.grantArgs(ACQUIRE_READERS, one).with("waited", waited(one.turn())))
             .flatMap(one -> Stream.of(one.toArray()))
             .toArray(String[]::new);
     return scripts
@@ -121,7 +119,7 @@ final class SharedBatches {
     return extensions.extend(keys, token, weight, ttl);
   }
 
-  Flux<Extension.Result> extendAll(List<Extension> all) {
+  Flux<ExtendRequest.Result> extendAll(List<ExtendRequest> all) {
     return extensions.extendAll(all);
   }
 

@@ -10,11 +10,13 @@ import io.monolock.redis.command.ScriptSender.GrantScripts;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest;
-import io.monolock.store.Extension;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Transfer;
 import java.time.Duration;
 import java.util.List;
@@ -88,7 +90,7 @@ final class SharedLocks extends QueuedLocks {
   }
 
   @Override
-  void onRefused(Request request, Reply reply) {
+  void onRefused(AcquireRequest request, Reply reply) {
     if (isSemaphore()) {
       String full = request.keys().asList().get(reply.blockedAt());
       queues.permitGate().refused(request.keys(), request.token(), full);
@@ -101,21 +103,20 @@ final class SharedLocks extends QueuedLocks {
   }
 
   @Override
-  Mono<Grant> acquire(Request request) {
+  public Mono<Grant> acquire(AcquireRequest request) {
     return permits == Mode.UNLIMITED
         ? calls.acquireReader(request, () -> super.acquire(request))
         : super.acquire(request);
   }
 
   @Override
-  public Mono<Grant> park(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return isSemaphore() ? super.park(keys, token, metadata, ttl, fenced) : Mono.empty();
+  public Mono<Grant> park(AcquireRequest request) {
+    return isSemaphore() ? super.park(request) : Mono.empty();
   }
 
   @Override
-  Mono<Transfer> transfer(String from, Request next) {
-    return throttled(next.keys(), () -> super.transfer(from, next));
+  Mono<Transfer> transferAtomically(String from, AcquireRequest next) {
+    return throttled(next.keys(), () -> super.transferAtomically(from, next));
   }
 
   private <T> Mono<T> throttled(LockKeys keys, Supplier<Mono<T>> call) {
@@ -123,19 +124,22 @@ final class SharedLocks extends QueuedLocks {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return throttled(keys, () -> calls.extend(keys, token, weight, ttl));
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return throttled(
+        request.keys(), () -> calls.extend(request.keys(), request.token(), weight, request.ttl()));
   }
 
   /** Weighted holders go through the throttle one by one. */
   @Override
-  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+  public Flux<ExtendRequest.Result> extendAll(List<ExtendRequest> extensions) {
     return weight == 1 ? calls.extendAll(extensions) : super.extendAll(extensions);
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return throttled(keys, () -> calls.release(keys, token, permits, weight, keepFor));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return throttled(
+        request.keys(),
+        () -> calls.release(request.keys(), request.token(), permits, weight, request.keepFor()));
   }
 
   @Override

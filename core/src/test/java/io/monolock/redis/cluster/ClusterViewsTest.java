@@ -4,7 +4,7 @@ package io.monolock.redis.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
-import io.monolock.redis.connection.PrimaryChanges;
+import io.monolock.redis.connection.StoreEvents;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.support.Address;
@@ -61,10 +61,10 @@ class ClusterViewsTest {
                     () -> GrantRules.DEFAULT,
                     new WakeUps(),
                     key -> true,
-                    new PrimaryChanges(),
+                    new StoreEvents(),
                     "node"),
             () -> woken.complete(null),
-            new PrimaryChanges());
+            new StoreEvents());
 
     monitor.refresh();
 

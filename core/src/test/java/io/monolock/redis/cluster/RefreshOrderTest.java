@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
-import io.monolock.redis.connection.PrimaryChanges;
+import io.monolock.redis.connection.StoreEvents;
 import io.monolock.redis.connection.RedisNode;
 import io.monolock.redis.connection.Topology.Purpose;
 import io.monolock.redis.durability.GrantRules;
@@ -43,10 +43,10 @@ class RefreshOrderTest {
                   () -> GrantRules.DEFAULT,
                   new WakeUps(),
                   key -> true,
-                  new PrimaryChanges(),
+                  new StoreEvents(),
                   "node"),
           () -> {},
-          new PrimaryChanges());
+          new StoreEvents());
 
   @AfterEach
   void close() {

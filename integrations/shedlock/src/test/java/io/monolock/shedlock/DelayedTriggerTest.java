@@ -6,8 +6,9 @@ import static org.awaitility.Awaitility.await;
 
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -57,11 +58,10 @@ class DelayedTriggerTest {
       }
 
       @Override
-      public Mono<Grant> acquire(
-          LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+      public Mono<Grant> acquire(AcquireRequest request) {
         return down
             ? Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "down", null))
-            : super.acquire(keys, token, metadata, ttl, fenced);
+            : super.acquire(request);
       }
     };
   }
@@ -72,12 +72,12 @@ class DelayedTriggerTest {
     return provider(
         new DelegatingLockStore(memory) {
           @Override
-          public Mono<Grant> acquire(
-              LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-            return keys.asList().get(0).endsWith("#last-run") && time.now(TimeUnit.SECONDS) < end
+          public Mono<Grant> acquire(AcquireRequest request) {
+            return request.keys().asList().get(0).endsWith("#last-run")
+                    && time.now(TimeUnit.SECONDS) < end
                 ? Mono.error(
                     new StoreFailure(StoreProblem.Reason.UNAVAILABLE, isTransient, "down", null))
-                : super.acquire(keys, token, metadata, ttl, fenced);
+                : super.acquire(request);
           }
         });
   }

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
-import io.monolock.store.DelegatingLockStore;
-import io.monolock.store.LockKeys;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
@@ -51,10 +51,10 @@ class MonolockLockProviderTest {
   private LockStore failing(LockStore healthy) {
     return new DelegatingLockStore(healthy) {
       @Override
-      public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+      public Mono<Boolean> extend(ExtendRequest request) {
         return failingExtensions.getAndDecrement() > 0
             ? Mono.error(new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, "test", null))
-            : super.extend(keys, token, ttl);
+            : super.extend(request);
       }
     };
   }

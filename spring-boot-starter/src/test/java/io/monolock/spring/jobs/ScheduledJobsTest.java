@@ -9,13 +9,14 @@ import io.monolock.Lock;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.reactor.Job.Outcome;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.spring.Locked;
 import io.monolock.spring.Locked.OnBusy;
 import io.monolock.spring.jobs.Fleet.Events;
 import io.monolock.spring.jobs.Fleet.Instance;
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -620,12 +621,11 @@ class ScheduledJobsTest {
         startWith(
             new DelegatingLockStore(RedisLockStore.create(fleet.redis.uri())) {
               @Override
-              public Mono<Grant> acquire(
-                  LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-                return fails.get() && !keys.asList().contains("k")
+              public Mono<Grant> acquire(AcquireRequest request) {
+                return fails.get() && !request.keys().asList().contains("k")
                     ? Mono.error(
                         new StoreFailure(StoreProblem.Reason.PERMISSION, false, "by test", null))
-                    : super.acquire(keys, token, metadata, ttl, fenced);
+                    : super.acquire(request);
               }
             });
 

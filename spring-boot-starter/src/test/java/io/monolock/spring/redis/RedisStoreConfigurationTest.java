@@ -11,6 +11,7 @@ import io.lettuce.core.resource.ClientResources;
 import io.monolock.ReactiveLocker;
 import io.monolock.redis.support.RedisUrl;
 import io.monolock.spring.MonolockAutoConfiguration;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -127,8 +128,9 @@ class RedisStoreConfigurationTest {
     LockStore store = context.getBean(LockRedisClient.class).store();
     LockKeys keys = LockKeys.of("other");
     store
-        .wakeUps(keys)
-        .concatMap(any -> store.acquire(keys, "t".repeat(22), "", TIMEOUT, false))
+        .wakeUps(keys, null)
+        .concatMap(
+            any -> store.acquire(new AcquireRequest(keys, "t".repeat(22), "", TIMEOUT, false)))
         .publishOn(Schedulers.boundedElastic())
         .doOnNext(any -> server.command("DEL", "other"))
         .filter(Grant.Granted.class::isInstance)
@@ -140,7 +142,7 @@ class RedisStoreConfigurationTest {
         .getBean(LockRedisClient.class)
         .store()
         .in(new Mode(1, true))
-        .park(LockKeys.of("order:42"), "t".repeat(22), "", TIMEOUT, false)
+        .park(new AcquireRequest(LockKeys.of("order:42"), "t".repeat(22), "", TIMEOUT, false))
         .blockOptional(TIMEOUT)
         .isPresent();
   }

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation;
 
-import io.monolock.store.DelegatingLockStore;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Incarnation;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Scheduler;
@@ -48,17 +51,10 @@ final class BuggyStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return withBug(store.acquire(keys, token, metadata, ttl, fenced), keys, fenced);
-  }
-
-  @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return ignoresQueue()
-        ? store.acquire(keys, token, metadata, ttl, fenced)
-        : withBug(store.acquire(keys, token, metadata, ttl, fenced, turn), keys, fenced);
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return ignoresQueue() && request.turn() != null
+        ? store.acquire(request.withTurn(null))
+        : withBug(store.acquire(request), request.keys(), request.fenced());
   }
 
   private boolean ignoresQueue() {
@@ -68,12 +64,14 @@ final class BuggyStore extends DelegatingLockStore {
   }
 
   @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
+  public Flux<LockKeys> wakeUps(LockKeys keys, @Nullable String token) {
     return switch (bug) {
       case WAKE_UPS_ARE_LOST -> Flux.never();
       case WAKE_UPS_NEVER_STOP ->
-          store.wakeUps(keys).mergeWith(Flux.interval(InjectedBug.SHORT, timer).map(tick -> keys));
-      default -> store.wakeUps(keys);
+          store
+              .wakeUps(keys, token)
+              .mergeWith(Flux.interval(InjectedBug.SHORT, timer).map(tick -> keys));
+      default -> store.wakeUps(keys, token);
     };
   }
 
@@ -130,25 +128,33 @@ final class BuggyStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    Mono<Boolean> extended = store.extend(keys, token, ttl);
+  public Mono<Boolean> extend(ExtendRequest request) {
+    Mono<Boolean> extended = store.extend(request);
     if (bug == InjectedBug.REFRESHES_ARE_CROWDED_OUT) {
-      return extended.delaySubscription(ttl, timer);
+      return extended.delaySubscription(request.ttl(), timer);
     }
     return bug == InjectedBug.EXTENDED_IS_FREED
-        ? extended.flatMap(owned -> store.release(keys, token, Duration.ZERO).thenReturn(owned))
+        ? extended.flatMap(
+            owned ->
+                store
+                    .release(new ReleaseRequest(request.keys(), request.token(), Duration.ZERO))
+                    .thenReturn(owned))
         : extended;
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    Mono<Boolean> released = store.release(keys, token, keepFor);
+  public Mono<Boolean> release(ReleaseRequest request) {
+    Mono<Boolean> released = store.release(request);
     return switch (bug) {
       case EXTENDED_AFTER_RELEASE ->
-          released.flatMap(owned -> store.extend(keys, token, InjectedBug.SHORT).thenReturn(owned));
+          released.flatMap(
+              owned ->
+                  store
+                      .extend(new ExtendRequest(request.keys(), request.token(), InjectedBug.SHORT))
+                      .thenReturn(owned));
       case RELEASE_IS_DENIED -> Mono.just(false);
       case KEEPING_IS_REPEATED, RECEIVED_LEASE_IS_SHORTENED ->
-          keepFor.isZero()
+          request.keepFor().isZero()
               ? released
               : released.doOnNext(
                   owned ->
@@ -156,7 +162,7 @@ final class BuggyStore extends DelegatingLockStore {
                           .delaySubscription(InjectedBug.SHORT, timer)
                           .subscribe(null, e -> {}));
       case HOLD_AT_LEAST_IS_IGNORED, KEPT_KEYS_ARE_FREED ->
-          store.release(keys, token, Duration.ZERO);
+          store.release(new ReleaseRequest(request.keys(), request.token(), Duration.ZERO));
       case RELEASE_REPORTS_FALSE -> released.thenReturn(false);
       case RELEASES_ARE_SWALLOWED -> random.oneIn(5) ? Mono.just(true) : released;
       default -> released;
@@ -164,23 +170,8 @@ final class BuggyStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return store.transfer(keys, from, to, metadata, ttl, fenced);
-  }
-
-  @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      Turn next) {
-    return ignoresQueue()
-        ? store.transfer(keys, from, to, metadata, ttl, fenced)
-        : store.transfer(keys, from, to, metadata, ttl, fenced, next);
+  public Mono<Transfer> transfer(String from, AcquireRequest next) {
+    return store.transfer(from, ignoresQueue() ? next.withTurn(null) : next);
   }
 
   @Override

@@ -2,10 +2,13 @@
 package io.monolock.engine;
 
 import io.monolock.Lock;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.Transfer;
 import java.time.Duration;
 import java.util.Optional;
@@ -15,6 +18,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 import reactor.core.publisher.MonoSink;
@@ -109,19 +113,17 @@ final class OneLockStore implements LockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Grant> acquire(AcquireRequest request) {
     attempts.incrementAndGet();
-    return call(() -> take(token));
+    return call(() -> take(request.token()));
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
+  public Mono<Transfer> transfer(String from, AcquireRequest request) {
     return call(
         () -> {
           boolean released = free(from);
-          return new Transfer(released, take(to));
+          return new Transfer(released, take(request.token()));
         });
   }
 
@@ -134,8 +136,8 @@ final class OneLockStore implements LockStore {
   }
 
   @Override
-  public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-    return call(() -> free(token));
+  public Mono<Boolean> release(ReleaseRequest request) {
+    return call(() -> free(request.token()));
   }
 
   private boolean free(String token) {
@@ -144,8 +146,8 @@ final class OneLockStore implements LockStore {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-    return call(() -> token.equals(holder.get()));
+  public Mono<Boolean> extend(ExtendRequest request) {
+    return call(() -> request.token().equals(holder.get()));
   }
 
   @Override
@@ -164,7 +166,7 @@ final class OneLockStore implements LockStore {
   }
 
   @Override
-  public Flux<LockKeys> wakeUps(LockKeys keys) {
+  public Flux<LockKeys> wakeUps(LockKeys keys, @Nullable String token) {
     return wakeUpSink.asFlux();
   }
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.check;
 
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.ForwardingLockStore;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
@@ -29,33 +29,13 @@ public final class AttemptRecorder extends ForwardingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return recorded(store.acquire(keys, token, metadata, ttl, fenced), keys, token);
+  public Mono<Grant> acquire(AcquireRequest request) {
+    return recorded(store.acquire(request), request.keys(), request.token());
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return recorded(store.acquire(keys, token, metadata, ttl, fenced, turn), keys, token);
-  }
-
-  @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return recordedTransfer(store.transfer(keys, from, to, metadata, ttl, fenced), keys, to);
-  }
-
-  @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      Turn next) {
-    return recordedTransfer(store.transfer(keys, from, to, metadata, ttl, fenced, next), keys, to);
+  public Mono<Transfer> transfer(String from, AcquireRequest request) {
+    return recordedTransfer(store.transfer(from, request), request.keys(), request.token());
   }
 
   private Mono<Grant> recorded(Mono<Grant> response, LockKeys keys, String token) {

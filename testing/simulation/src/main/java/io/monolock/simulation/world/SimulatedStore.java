@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.simulation.world;
 
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.locks.ScriptStore;
 import io.monolock.redis.waiting.WakeUps;
-import io.monolock.store.DelegatingLockStore;
-import io.monolock.store.Extension;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import java.time.Duration;
 import java.util.List;
 import reactor.core.publisher.Flux;
@@ -75,14 +75,14 @@ public final class SimulatedStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
+  public Mono<Boolean> extend(ExtendRequest request) {
     return store
-        .extend(keys, token, ttl)
-        .doFirst(() -> transport.onExtension(keys, token, ttl, mode));
+        .extend(request)
+        .doFirst(() -> transport.onExtension(request.keys(), request.token(), request.ttl(), mode));
   }
 
   @Override
-  public Flux<Extension.Result> extendAll(List<Extension> extensions) {
+  public Flux<ExtendRequest.Result> extendAll(List<ExtendRequest> extensions) {
     return store
         .extendAll(extensions)
         .doFirst(
@@ -94,37 +94,13 @@ public final class SimulatedStore extends DelegatingLockStore {
   }
 
   @Override
-  public Mono<Grant> acquire(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-    return store.acquire(keys, token, metadata, ttl, fenced, turn);
+  public Mono<Transfer> transfer(String from, AcquireRequest request) {
+    return capabilities.transfers ? store.transfer(from, request) : super.transfer(from, request);
   }
 
   @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-    return capabilities.transfers
-        ? store.transfer(keys, from, to, metadata, ttl, fenced)
-        : super.transfer(keys, from, to, metadata, ttl, fenced);
-  }
-
-  @Override
-  public Mono<Transfer> transfer(
-      LockKeys keys,
-      String from,
-      String to,
-      String metadata,
-      Duration ttl,
-      boolean fenced,
-      Turn next) {
-    return capabilities.transfers
-        ? store.transfer(keys, from, to, metadata, ttl, fenced, next)
-        : super.transfer(keys, from, to, metadata, ttl, fenced, next);
-  }
-
-  @Override
-  public Mono<Grant> park(
-      LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-    return store.park(keys, token, metadata, ttl, fenced);
+  public Mono<Grant> park(AcquireRequest request) {
+    return store.park(request);
   }
 
   @Override

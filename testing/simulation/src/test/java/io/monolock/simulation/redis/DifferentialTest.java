@@ -6,9 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.redis.command.KeyNames;
 import io.monolock.redis.locks.ScriptStore;
 import io.monolock.redis.waiting.WakeUps;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
+import io.monolock.store.QuorumMember;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.Transfer;
 import io.monolock.store.Turn;
@@ -81,18 +85,20 @@ class DifferentialTest {
         new Turn(Duration.ofMillis(random.nextInt(tokens > 4 ? 2 : 2_000)), random.nextBoolean());
     String key = keys.asList().get(0);
     return switch (random.nextInt(tokens > 4 ? 40 : 16)) {
-      case 0, 1 -> view.acquire(keys, token, "metadata", ttl, fenced);
-      case 2 -> view.extend(keys, token, ttl);
-      case 3, 4 -> view.release(keys, token, Duration.ZERO);
-      case 5 -> view.release(keys, token, ttl);
+      case 0, 1 -> view.acquire(new AcquireRequest(keys, token, "metadata", ttl, fenced));
+      case 2 -> view.extend(new ExtendRequest(keys, token, ttl));
+      case 3, 4 -> view.release(new ReleaseRequest(keys, token, Duration.ZERO));
+      case 5 -> view.release(new ReleaseRequest(keys, token, ttl));
       case 6 -> view.remaining(keys, token);
-      case 7 -> view.transfer(keys, token, next, "", ttl, fenced, turn).flatMap(Transfer::grant);
+      case 7 ->
+          view.transfer(token, new AcquireRequest(keys, next, "", ttl, fenced).withTurn(turn))
+              .flatMap(Transfer::grant);
       case 8, 9 -> view.leave(keys, token);
-      case 10 -> view.raiseFence(keys, token, random.nextLong(1L << 52));
+      case 10 -> ((QuorumMember) store).raiseFence(keys, token, random.nextLong(1L << 52));
       case 11 -> view.holders(key).collectList();
       case 12 -> view.forceRelease(key);
-      case 13 -> view.park(keys, token, "", ttl, fenced);
-      default -> view.acquire(keys, token, "", ttl, fenced, turn);
+      case 13 -> view.park(new AcquireRequest(keys, token, "", ttl, fenced));
+      default -> view.acquire(new AcquireRequest(keys, token, "", ttl, fenced).withTurn(turn));
     };
   }
 }

@@ -2,6 +2,8 @@
 package io.monolock.simulation.world;
 
 import io.monolock.simulation.redis.LuaAvailable;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.ExtendRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.Holder;
 import io.monolock.store.LockKeys;
@@ -9,9 +11,9 @@ import io.monolock.store.LockStore;
 import io.monolock.store.LockStoreContract;
 import io.monolock.store.Mode;
 import io.monolock.store.PermitsContract;
+import io.monolock.store.ReleaseRequest;
 import io.monolock.store.SharingContract;
 import io.monolock.store.Transfer;
-import io.monolock.store.Turn;
 import io.monolock.store.TurnsContract;
 import io.monolock.store.WeightsContract;
 import java.time.Duration;
@@ -87,15 +89,8 @@ class SimulatedStoreTest
     }
 
     @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced) {
-      return on(store.acquire(keys, token, metadata, ttl, fenced));
-    }
-
-    @Override
-    public Mono<Grant> acquire(
-        LockKeys keys, String token, String metadata, Duration ttl, boolean fenced, Turn turn) {
-      return on(store.acquire(keys, token, metadata, ttl, fenced, turn));
+    public Mono<Grant> acquire(AcquireRequest request) {
+      return on(store.acquire(request));
     }
 
     @Override
@@ -104,41 +99,23 @@ class SimulatedStoreTest
     }
 
     @Override
-    public Mono<Transfer> transfer(
-        LockKeys keys,
-        String from,
-        String to,
-        String metadata,
-        Duration ttl,
-        boolean fenced,
-        Turn next) {
-      return on(store.transfer(keys, from, to, metadata, ttl, fenced, next));
+    public Mono<Transfer> transfer(String from, AcquireRequest request) {
+      return on(store.transfer(from, request));
     }
 
     @Override
-    public Mono<Boolean> extend(LockKeys keys, String token, Duration ttl) {
-      return on(store.extend(keys, token, ttl));
+    public Mono<Boolean> extend(ExtendRequest request) {
+      return on(store.extend(request));
     }
 
     @Override
-    public Mono<Boolean> release(LockKeys keys, String token, Duration keepFor) {
-      return on(store.release(keys, token, keepFor));
+    public Mono<Boolean> release(ReleaseRequest request) {
+      return on(store.release(request));
     }
 
     @Override
     public Mono<Duration> remaining(LockKeys keys, String token) {
       return on(store.remaining(keys, token));
-    }
-
-    @Override
-    public Mono<Transfer> transfer(
-        LockKeys keys, String from, String to, String metadata, Duration ttl, boolean fenced) {
-      return on(store.transfer(keys, from, to, metadata, ttl, fenced));
-    }
-
-    @Override
-    public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-      return on(store.raiseFence(keys, token, number));
     }
 
     @Override
@@ -157,8 +134,8 @@ class SimulatedStoreTest
     }
 
     @Override
-    public Flux<LockKeys> wakeUps(LockKeys keys) {
-      return store.wakeUps(keys).subscribeOn(thread);
+    public Flux<LockKeys> wakeUps(LockKeys keys, String token) {
+      return store.wakeUps(keys, token).subscribeOn(thread);
     }
 
     @Override

@@ -19,7 +19,7 @@ import reactor.core.publisher.Mono;
  * One subscription to {@code Lock.extend}. The response moves the deadline at once, even if the
  * callback scheduler is busy. Instance methods run under the engine lock.
  */
-final class ExtendRequest extends ResultSubscription<Void> {
+final class ExtendSubscription extends ResultSubscription<Void> {
 
   private final Hold hold;
   private final LockKeys keys;
@@ -33,10 +33,11 @@ final class ExtendRequest extends ResultSubscription<Void> {
     Duration validTtl = LockOptions.of(ttl).ttl();
     return new DirectMono<>(
         subscriber ->
-            subscriber.onSubscribe(new ExtendRequest(engine, hold, keys, validTtl, subscriber)));
+            subscriber.onSubscribe(
+                new ExtendSubscription(engine, hold, keys, validTtl, subscriber)));
   }
 
-  private ExtendRequest(
+  private ExtendSubscription(
       EngineContext engine,
       Hold hold,
       LockKeys keys,
@@ -91,7 +92,7 @@ final class ExtendRequest extends ResultSubscription<Void> {
 
     @Override
     protected void onFailure(StoreFailure failure) {
-      ExtendRequest.this.fail(Failures.forCaller("extend", hold.keys(), failure));
+      ExtendSubscription.this.fail(Failures.forCaller("extend", hold.keys(), failure));
     }
   }
 }

@@ -13,6 +13,7 @@ import io.monolock.engine.lease.LeaseRegistry;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
 import io.monolock.engine.runtime.ResultSubscription;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
@@ -30,7 +31,7 @@ import reactor.core.publisher.Signal;
  * again, which returns the fencing token of the original grant, or verifies the weight. Instance
  * methods run under the engine lock.
  */
-public final class AttachRequest extends ResultSubscription<Lock> {
+public final class AttachSubscription extends ResultSubscription<Lock> {
 
   private final LeaseRegistry leases;
   private final Acquisition acquisition;
@@ -43,7 +44,7 @@ public final class AttachRequest extends ResultSubscription<Lock> {
   private @Nullable Hold hold;
 
   /** Creates a request for the token in the acquisition's options. */
-  public AttachRequest(
+  public AttachSubscription(
       EngineContext engine,
       LeaseRegistry leases,
       Acquisition acquisition,
@@ -142,7 +143,7 @@ public final class AttachRequest extends ResultSubscription<Lock> {
 
     @Override
     protected void onFailure(StoreFailure failure) {
-      AttachRequest.this.fail(storeError(failure));
+      AttachSubscription.this.fail(storeError(failure));
     }
   }
 
@@ -158,7 +159,8 @@ public final class AttachRequest extends ResultSubscription<Lock> {
     @Override
     protected Mono<Grant> call() {
       return store.acquire(
-          keys(), lease().token(), options.metadata(), options.ttl(), options.fenced());
+          new AcquireRequest(
+              keys(), lease().token(), options.metadata(), options.ttl(), options.fenced()));
     }
 
     @Override
@@ -178,7 +180,7 @@ public final class AttachRequest extends ResultSubscription<Lock> {
 
     @Override
     protected void onFailure(StoreFailure failure) {
-      AttachRequest.this.fail(storeError(failure));
+      AttachSubscription.this.fail(storeError(failure));
     }
   }
 }

@@ -16,7 +16,7 @@ import reactor.core.publisher.Mono;
  * One subscription to {@code Lock.release}. Cancellation and the timeout end only the wait for the
  * result, not the release. Instance methods run under the engine lock.
  */
-final class ReleaseRequest extends ResultSubscription<Boolean> implements Release.Callback {
+final class ReleaseSubscription extends ResultSubscription<Boolean> implements Release.Callback {
 
   private final Release release;
   private final Duration timeout;
@@ -30,7 +30,8 @@ final class ReleaseRequest extends ResultSubscription<Boolean> implements Releas
     return new DirectMono<>(
         subscriber -> {
           Release release = engine.lock().call(hold::prepareRelease);
-          ReleaseRequest request = new ReleaseRequest(engine, release, timeout, answer, subscriber);
+          ReleaseSubscription request =
+              new ReleaseSubscription(engine, release, timeout, answer, subscriber);
           try {
             subscriber.onSubscribe(request);
           } finally {
@@ -42,7 +43,7 @@ final class ReleaseRequest extends ResultSubscription<Boolean> implements Releas
         });
   }
 
-  private ReleaseRequest(
+  private ReleaseSubscription(
       EngineContext engine,
       Release release,
       Duration timeout,
