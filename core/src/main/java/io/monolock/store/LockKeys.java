@@ -8,9 +8,11 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -166,6 +168,17 @@ public final class LockKeys {
       return equals(others);
     }
     return equals(others) || !Collections.disjoint(others.several, sorted);
+  }
+
+  /**
+   * Selects some of the keys.
+   *
+   * @param condition which keys to keep
+   * @return those keys, or empty if there are none
+   */
+  public Optional<LockKeys> filter(Predicate<String> condition) {
+    List<String> kept = sorted.stream().filter(condition).toList();
+    return kept.isEmpty() ? Optional.empty() : Optional.of(kept.size() == size() ? this : of(kept));
   }
 
   @Override

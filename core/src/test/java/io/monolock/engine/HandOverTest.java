@@ -2,7 +2,9 @@
 package io.monolock.engine;
 
 import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
+import static io.monolock.engine.ScriptedStore.StoreOperation.EXTEND;
 import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
+import static io.monolock.engine.ScriptedStore.delayedByBrokenConnection;
 import static io.monolock.engine.ScriptedStore.replyLost;
 import static io.monolock.engine.ScriptedStore.succeeds;
 import static java.time.Duration.ofHours;
@@ -20,6 +22,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Once {@code releaseAndKeepFor} has emitted true, the giver leaves the keys alone. */
 class HandOverTest {
@@ -91,13 +94,76 @@ class HandOverTest {
   }
 
   @Test
-  void holdAtLeastHandsOverToo() {
-    Lock lock = acquireAfter(replyLost(), OPTIONS.holdAtLeast(ofSeconds(20)));
+  void holdAtLeastDetachesKeysOfSuppliedToken() {
+    Lock cart = env.get(env.locker.acquire("cart", OPTIONS));
+    Lock lock = acquireAfter(replyLost(), OPTIONS.token(cart.token()).holdAtLeast(ofSeconds(20)));
+    env.get(cart.release());
     String token = lock.token();
     assertThat(env.get(lock.release())).isTrue();
 
     assertKeepsItsLease(
         env.get(env.otherLocker().attach(lock.keys(), token, OPTIONS.ttl(ofHours(1)))));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void lateExtensionOfJobIsUndoneWhetherOrNotItsTokenWasRead(boolean readsToken) {
+    Lock job = env.get(env.locker.acquire("a", OPTIONS.holdAtLeast(ofSeconds(5))));
+    if (readsToken) {
+      assertThat(job.token()).isNotEmpty();
+    }
+    env.store.next(EXTEND, delayedByBrokenConnection(ofSeconds(3), env.time));
+    env.run(job.extend(ofHours(1)));
+
+    env.get(job.release());
+    env.advanceTime(ofSeconds(6));
+
+    assertThat(env.isFree("a")).isTrue();
+  }
+
+  @Test
+  void cancelledAcquisitionOfAnotherKeyIsCleanedUp() {
+    Lock cart = acquireAfter(replyLost(), OPTIONS);
+    LockOptions sameToken = OPTIONS.token(cart.token());
+    env.get(env.get(env.locker.acquire("seat 1", sameToken)).releaseAndKeepFor(ofMinutes(1)));
+    HeldBack grant = HeldBack.reply();
+    env.store.next(ACQUIRE, grant);
+
+    env.run(env.locker.acquire("seat 2", sameToken)).cancel();
+    grant.letThrough();
+    env.get(cart.release());
+
+    assertThat(env.isFree("seat 2")).isTrue();
+    assertThat(env.isFree("seat 1")).isFalse();
+  }
+
+  @Test
+  void releaseOfAnotherKeyAfterwardsIsStillRepeated() {
+    Lock cart = acquireAfter(replyLost(), OPTIONS);
+    LockOptions sameToken = OPTIONS.token(cart.token());
+    env.get(env.get(env.locker.acquire("seat", sameToken)).releaseAndKeepFor(ofMinutes(1)));
+    env.get(cart.release());
+
+    env.get(env.otherLocker().acquire("a", sameToken)); // stands for the delayed acquisition
+    env.advanceTime(ofSeconds(2));
+
+    assertThat(env.isFree("a")).isTrue();
+  }
+
+  @Test
+  void repeatedReleaseLeavesOutOnlyTheDetachedKey() {
+    env.store.next(ACQUIRE, replyLost());
+    var call = env.run(env.locker.acquire(List.of("a", "b"), OPTIONS));
+    env.advanceTime(ofSeconds(5));
+    LockOptions sameToken = OPTIONS.token(call.value().token());
+    env.get(call.value().release());
+    Lock received = handOver(env.get(env.locker.acquire("a", sameToken)), OPTIONS);
+
+    env.get(env.otherLocker().acquire("b", sameToken)); // stands for the delayed acquisition
+    env.advanceTime(ofSeconds(2));
+
+    assertThat(env.isFree("b")).isTrue();
+    assertThat(env.get(received.ttl())).isGreaterThan(ofMinutes(59));
   }
 
   @Test

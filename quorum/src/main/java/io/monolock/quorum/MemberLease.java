@@ -12,6 +12,7 @@ import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -38,8 +39,9 @@ import reactor.util.context.ContextView;
  * <p>An acquisition whose response was lost may take effect later, too. Its keys are therefore
  * released again after a second, half the TTL and the full TTL, unless the token is in use then.
  *
- * <p>Once a majority has confirmed a handover, no release of those keys is sent, because it would
- * shorten the receiver's lease. A member that has yet to keep them gets an extension instead.
+ * <p>Once a majority has confirmed a release that detaches keys, no further release of them is
+ * sent, because it would shorten the receiver's lease. A member that has yet to keep them gets an
+ * extension instead.
  */
 final class MemberLease {
 
@@ -112,8 +114,9 @@ final class MemberLease {
 
   private Mono<Boolean> send(PendingRelease release) {
     Duration keepFor = release.keepFor(member.settings.now());
-    if (!lease.isHandedOver(release.keys)) {
-      return store.release(new ReleaseRequest(release.keys, lease.token, keepFor));
+    Optional<LockKeys> own = release.keys.filter(key -> !lease.isDetached(key));
+    if (own.isPresent()) {
+      return store.release(new ReleaseRequest(own.get(), lease.token, keepFor));
     }
     return keepFor.isZero()
         ? Mono.just(true)
@@ -252,7 +255,7 @@ final class MemberLease {
 
   /** Returns whether a retry or a cleanup may still release the keys. */
   synchronized boolean mayRelease(LockKeys keys) {
-    return isInDoubt() || pendingReleases.containsKey(keys);
+    return isInDoubt() || pendingReleases.keySet().stream().anyMatch(keys::overlaps);
   }
 
   /** Returns whether no call is in flight, queued or able to take effect later. */

@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -37,7 +36,8 @@ final class QuorumLease {
   /** The keys that the token is known to hold, with their latest expiry. */
   private final Map<LockKeys, Long> held = new ConcurrentHashMap<>();
 
-  private final Set<LockKeys> handedOver = ConcurrentHashMap.newKeySet();
+  /** The keys that another process may have extended, each with the keys of its release. */
+  private final Map<String, LockKeys> detached = new ConcurrentHashMap<>();
 
   /** The actions of {@link #unlessReleased} that have not run yet. */
   private final Map<LockKeys, Disposable> delayed = new ConcurrentHashMap<>();
@@ -88,8 +88,8 @@ final class QuorumLease {
               .doOnNext(
                   released -> {
                     if (released && request.detaches()) {
-                      handedOver.removeIf(this::isDoneWith);
-                      handedOver.add(keys);
+                      detached.values().removeIf(this::isDoneWith);
+                      keys.asList().forEach(key -> detached.put(key, keys));
                     }
                   });
         });
@@ -99,17 +99,16 @@ final class QuorumLease {
     return !held.containsKey(keys) && leases.stream().noneMatch(at -> at.mayRelease(keys));
   }
 
-  /** Returns whether another process may have extended some of the keys. */
-  boolean isHandedOver(LockKeys keys) {
-    return handedOver.stream().anyMatch(keys::overlaps);
+  boolean isDetached(String key) {
+    return detached.containsKey(key);
   }
 
   /** Records that a caller in this process acquires or releases the keys. */
   void takeBack(LockKeys keys) {
-    handedOver.removeIf(keys::overlaps);
+    keys.asList().forEach(detached::remove);
   }
 
-  private Mono<Boolean> releaseWithParts(LockKeys keys, Duration keepFor, boolean handsOver) {
+  private Mono<Boolean> releaseWithParts(LockKeys keys, Duration keepFor, boolean detaches) {
     List<LockKeys> parts = parts(keys);
     held.keySet().removeIf(keys::overlaps);
     delayed.forEach(
@@ -125,17 +124,16 @@ final class QuorumLease {
         new Broadcast<>(quorum, (member, context) -> at(member).release(keys, keepFor, context));
     return broadcast
         .isTrue()
-        .delayUntil(
-            released -> released && handsOver ? awaitSlow(broadcast, keepFor) : Mono.empty())
+        .delayUntil(released -> released && detaches ? awaitSlow(broadcast, keepFor) : Mono.empty())
         .delayUntil(
             released ->
                 Flux.fromIterable(released ? parts : List.<LockKeys>of())
-                    .flatMap(part -> releaseWithParts(part, keepFor, handsOver))
+                    .flatMap(part -> releaseWithParts(part, keepFor, detaches))
                     .onErrorComplete());
   }
 
   /**
-   * No release is sent after a handover, so a slow member would keep the keys for their TTL. Most
+   * No release is sent for detached keys, so a slow member would keep the keys for their TTL. Most
    * of the time that the keys are kept must be left for the receiver.
    */
   private Mono<Void> awaitSlow(Broadcast<Boolean> release, Duration keepFor) {

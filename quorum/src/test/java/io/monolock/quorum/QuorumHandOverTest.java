@@ -16,6 +16,7 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** A member that lags behind a handover never gets a release that shortens the receiver's lease. */
@@ -111,6 +112,35 @@ class QuorumHandOverTest {
     quorum.advanceTime(ofMinutes(9));
 
     assertThat(quorum.membersHolding(token)).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void releaseOfJobThatHasReadItsTokenIsRetried() {
+    LockOptions job = LockOptions.of(TTL).holdAtLeast(ofSeconds(2));
+    Lock lock = quorum.runForOneSecond(locker().acquire("a", job)).value();
+    assertThat(lock.token()).isNotEmpty();
+    lagging.is(down());
+
+    quorum.run(lock.release());
+    lagging.recover();
+    quorum.advanceTime(ofSeconds(2));
+
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void missedReleaseOfAnotherKeyIsStillSent() {
+    ReactiveLocker locker = locker();
+    Lock both =
+        quorum.runForOneSecond(locker.acquire(List.of("a", "b"), LockOptions.of(TTL))).value();
+    LockOptions sameToken = LockOptions.of(TTL).token(both.token());
+    lagging.is(down());
+    quorum.run(both.release());
+
+    handOver(quorum.runForOneSecond(locker.acquire("b", sameToken)).value(), ofMinutes(1));
+    quorum.advanceTime(ofSeconds(3));
+
+    assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);
   }
 
   @Test

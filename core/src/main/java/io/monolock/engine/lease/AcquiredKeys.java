@@ -5,10 +5,8 @@ import io.monolock.engine.runtime.SmallSet;
 import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 
 /**
  * The keys that a token has acquired, or may have, and that no caller or release is responsible for
@@ -74,17 +72,12 @@ final class AcquiredKeys {
 
   /** Removes the matching keys of a group, and returns them. */
   private Optional<LockKeys> split(Group group, Predicate<String> condition) {
-    Map<Boolean, List<String>> matches =
-        group.keys.asList().stream().collect(Collectors.partitioningBy(condition));
-    List<String> matching = matches.getOrDefault(true, List.of());
-    if (matching.isEmpty()) {
-      return Optional.empty();
+    Optional<LockKeys> matching = group.keys.filter(condition);
+    if (matching.isPresent()) {
+      forget(group);
+      group.keys.filter(key -> !matching.get().asSet().contains(key)).ifPresent(this::add);
     }
-    forget(group);
-    if (matching.size() < group.keys.size()) {
-      add(LockKeys.of(matches.getOrDefault(false, List.of())));
-    }
-    return Optional.of(LockKeys.of(matching));
+    return matching;
   }
 
   private void forget(Group group) {

@@ -6,6 +6,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import io.monolock.store.LockKeys;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,15 +16,34 @@ import java.util.stream.Collectors;
 /** When {@code holdAtLeast} ends, for each key of a token that has one. */
 final class MinimumHolds {
 
-  private final Map<String, Long> ends = new HashMap<>();
+  /**
+   * The end of one key's minimum hold.
+   *
+   * @param detaches whether the key is kept for another process; see {@link Ownership}
+   */
+  record End(long time, boolean detaches) {
 
-  void add(LockKeys keys, long end, long now) {
-    ends.values().removeIf(known -> known <= now);
-    keys.asList().forEach(key -> ends.merge(key, end, Math::max));
+    static final Comparator<End> ORDER =
+        Comparator.comparingLong(End::time).thenComparing(End::detaches);
+
+    End and(End other) {
+      return new End(Math.max(time, other.time), detaches || other.detaches);
+    }
+  }
+
+  private final Map<String, End> ends = new HashMap<>();
+
+  void add(LockKeys keys, End end, long now) {
+    ends.values().removeIf(known -> known.time <= now);
+    keys.asList().forEach(key -> ends.merge(key, end, End::and));
   }
 
   void addAll(MinimumHolds other) {
-    other.ends.forEach((key, end) -> ends.merge(key, end, Math::max));
+    other.ends.forEach((key, end) -> ends.merge(key, end, End::and));
+  }
+
+  boolean detaches(LockKeys keys, long now) {
+    return keys.asList().stream().anyMatch(key -> end(key, now).detaches);
   }
 
   /** Returns the longest time that is left among the keys, rounded up to whole milliseconds. */
@@ -35,7 +55,9 @@ final class MinimumHolds {
   /** Groups the keys by their end. */
   List<LockKeys> groupByEnd(LockKeys keys, long now) {
     return keys.asList().stream()
-        .collect(Collectors.groupingBy(key -> end(key, now), TreeMap::new, Collectors.toList()))
+        .collect(
+            Collectors.groupingBy(
+                key -> end(key, now), () -> new TreeMap<>(End.ORDER), Collectors.toList()))
         .values()
         .stream()
         .map(LockKeys::of)
@@ -43,10 +65,11 @@ final class MinimumHolds {
   }
 
   private long lastEnd(LockKeys keys, long now) {
-    return keys.asList().stream().mapToLong(key -> end(key, now)).max().orElse(now);
+    return keys.asList().stream().mapToLong(key -> end(key, now).time).max().orElse(now);
   }
 
-  private long end(String key, long now) {
-    return Math.max(now, ends.getOrDefault(key, now));
+  private End end(String key, long now) {
+    End end = ends.get(key);
+    return end != null && end.time > now ? end : new End(now, false);
   }
 }

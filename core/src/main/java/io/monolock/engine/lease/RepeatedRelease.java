@@ -8,6 +8,7 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Mono;
@@ -17,10 +18,9 @@ import reactor.core.publisher.Mono;
  * the store after it.
  *
  * <p>The release is repeated after one second, after half the TTL, and when {@code holdAtLeast}
- * ends. Only generated tokens are treated this way: another process may have legitimately acquired
- * the keys with a caller-supplied token in the meantime. For the same reason, a failed repetition
- * is retried only if application code has not read the token, and a handover cancels the
- * repetitions for its keys.
+ * ends, and a failed repetition is retried. Only generated tokens are treated this way: another
+ * process may have legitimately acquired the keys with a caller-supplied token in the meantime.
+ * Keys that are detached meanwhile are left out.
  */
 final class RepeatedRelease extends StoreCommand<Boolean> {
 
@@ -44,18 +44,24 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
 
   private static void sendAfter(Duration delay, Lease lease, LockKeys keys) {
     EngineContext engine = lease.engine();
-    lease.registry().onRepeatScheduled(lease.token(), keys);
+    ScheduledRepeats repeats = lease.registry().repeats();
+    Set<String> due = repeats.add(lease.token(), keys);
     engine
         .timers()
         .after(
             delay,
             () -> {
-              if (lease.registry().takeRepeat(lease.token(), keys) && !lease.isTokenInUse()) {
-                RepeatedRelease command = new RepeatedRelease(engine, lease, keys);
-                command.send();
-                command.startTimeout();
+              repeats.remove(lease.token(), due);
+              if (!lease.isTokenInUse()) {
+                keys.filter(due::contains)
+                    .ifPresent(rest -> new RepeatedRelease(engine, lease, rest).start());
               }
             });
+  }
+
+  private void start() {
+    send();
+    startTimeout();
   }
 
   private RepeatedRelease(EngineContext engine, Lease lease, LockKeys keys) {
@@ -81,7 +87,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   @Override
   protected void onFailure(StoreFailure failure) {
     engine.lock().afterUnlock(() -> LOG.debug("Could not repeat the release of {}", keys, failure));
-    if (!lease.isTokenExposed() && failure.isTransient() && engine.now() < lease.latestExpiry()) {
+    if (failure.isTransient() && engine.now() < lease.latestExpiry()) {
       sendAfter(DELAY, lease, keys);
     }
   }

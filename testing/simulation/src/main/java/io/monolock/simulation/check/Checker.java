@@ -231,10 +231,10 @@ public final class Checker implements StoreListener {
         || dataLosses.excusesOverlap(key, Math.min(first.since(), second.since()), world.now());
   }
 
-  /** Returns for how long a release has kept the keys of a token that application code has read. */
+  /** Returns for how long a release has kept the keys of a generated token for another process. */
   long keptForReceiver(TokenHistory history) {
     return history.handles.stream()
-        .filter(handle -> handle.keepFor > 0 || settings.readsTokens)
+        .filter(handle -> handle.keepFor > 0)
         .filter(handle -> history.freedAt.size() >= dataLosses.majority())
         .mapToLong(handle -> Math.max(handle.keepFor, handle.options().holdAtLeast().toNanos()))
         .max()

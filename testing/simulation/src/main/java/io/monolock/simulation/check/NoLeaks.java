@@ -182,27 +182,11 @@ final class NoLeaks extends Invariant {
         || history.wasNotFreed(server)
         || isReleasedAgain(server, history)
         || isLeftToReceiver(server, process, history)
-        || hasOutlastedRepeats(server, process, history)
         || !checker.isHealthy(server, process, checker.world.now())
         || wasLost(key, history)
         || (checker.servers.size() > 1
             && history.keys.stream().anyMatch(other -> wasLost(other, history)))
         || history.handles.stream().anyMatch(handle -> isLeftToExpire(history, handle));
-  }
-
-  /**
-   * A command that arrives after the release is undone by repeating the release. If the token was
-   * read, a repetition that a fault defeats is not retried.
-   */
-  private boolean hasOutlastedRepeats(
-      Server server, SimulatedProcess process, TokenHistory history) {
-    long writtenAt = history.writtenAt.getOrDefault(server, -1L);
-    return checker.settings.readsTokens()
-        && checker.servers.size() == 1
-        && history.releaseSentAt > writtenAt
-        && !history.handles.isEmpty()
-        && history.freedAt.getOrDefault(server, World.NEVER) < writtenAt
-        && !checker.isHealthy(server, process, writtenAt);
   }
 
   /**
