@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.store;
 
-import static java.util.Objects.requireNonNull;
 
-import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -16,9 +14,11 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
 
   private static final long serialVersionUID = 3086447764420327700L;
 
-  private enum Effect {
+  private enum Trait {
     HALF_DONE,
-    FRESH_GRANT
+    FRESH_GRANT,
+    LOGGED,
+    CONNECTING
   }
 
   /** The category of the failure. */
@@ -27,12 +27,9 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
   /** Whether a retry may succeed. */
   private final boolean isTransient;
 
-  /** What is known about the effects of the operation. */
+  /** What else is known about the call. */
   @SuppressWarnings("serial") // The sets of Set.of are serializable.
-  private final Set<Effect> effects;
-
-  /** The node that the call was for, if the store has named it. */
-  private final @Nullable String node;
+  private final Set<Trait> traits;
 
   /**
    * Creates a failure.
@@ -44,7 +41,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    */
   public StoreFailure(
       Reason reason, boolean isTransient, String message, @Nullable Throwable cause) {
-    this(reason, isTransient, message, cause, Set.of(), null);
+    this(reason, isTransient, message, cause, Set.of());
   }
 
   private StoreFailure(
@@ -52,13 +49,11 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
       boolean isTransient,
       String message,
       @Nullable Throwable cause,
-      Set<Effect> effects,
-      @Nullable String node) {
+      Set<Trait> traits) {
     super(message, cause);
     this.reason = reason;
     this.isTransient = isTransient;
-    this.effects = effects;
-    this.node = node;
+    this.traits = traits;
   }
 
   /**
@@ -71,8 +66,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a failure for which {@link #isUnknownReply} is true
    */
   public static StoreFailure unknownReply(String message, @Nullable Throwable cause) {
-    return new StoreFailure(
-        Reason.SERVER_STATE, false, message, cause, Set.of(Effect.HALF_DONE), null);
+    return new StoreFailure(Reason.SERVER_STATE, false, message, cause, Set.of(Trait.HALF_DONE));
   }
 
   /**
@@ -81,7 +75,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return {@code true} for a permanent {@code SERVER_STATE} failure that is in doubt
    */
   public boolean isUnknownReply() {
-    return reason == Reason.SERVER_STATE && !isTransient && effects.contains(Effect.HALF_DONE);
+    return reason == Reason.SERVER_STATE && !isTransient && traits.contains(Trait.HALF_DONE);
   }
 
   /**
@@ -115,7 +109,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
     return switch (reason) {
       case TIMEOUT, UNKNOWN_OUTCOME, NOT_REPLICATED -> true;
       case UNAVAILABLE, SERVER_STATE, NOT_DURABLE, PERMISSION, MISUSE ->
-          effects.contains(Effect.HALF_DONE);
+          traits.contains(Trait.HALF_DONE);
     };
   }
 
@@ -126,7 +120,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a copy with the same reason that is in doubt
    */
   public StoreFailure halfDone() {
-    return copy(node, Effect.HALF_DONE);
+    return copy(Trait.HALF_DONE);
   }
 
   /**
@@ -136,7 +130,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return a copy with the same reason that is in doubt
    */
   public StoreFailure afterFreshGrant() {
-    return copy(node, Effect.HALF_DONE, Effect.FRESH_GRANT);
+    return copy(Trait.HALF_DONE, Trait.FRESH_GRANT);
   }
 
   /**
@@ -145,7 +139,7 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    * @return {@code true} for a failure created by {@link #afterFreshGrant}
    */
   public boolean isAfterFreshGrant() {
-    return effects.contains(Effect.FRESH_GRANT);
+    return traits.contains(Trait.FRESH_GRANT);
   }
 
   /**
@@ -162,35 +156,50 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
     }
     return reason.withholdsGrants()
         ? halfDone()
-        : new StoreFailure(Reason.UNKNOWN_OUTCOME, true, "" + getMessage(), this, effects, node);
+        : new StoreFailure(Reason.UNKNOWN_OUTCOME, true, "" + getMessage(), this, traits);
   }
 
   /**
-   * Names the node that the call was for, in a store that spreads its keys over several nodes.
+   * Marks a failure whose cause the store logs itself, so that the locker does not repeat it.
    *
-   * @param node a stable name without credentials, such as {@code host:port}
-   * @return a copy with that {@link #node}
+   * @return a copy for which {@link #isLogged} is true
    */
-  public StoreFailure withNode(String node) {
-    return copy(requireNonNull(node, "node"));
+  public StoreFailure logged() {
+    return copy(Trait.LOGGED);
   }
 
-  private StoreFailure copy(@Nullable String newNode, Effect... added) {
-    Set<Effect> all = Set.copyOf(Stream.concat(effects.stream(), Stream.of(added)).toList());
-    StoreFailure copy =
-        new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), all, newNode);
+  /**
+   * Returns whether the store logs the cause.
+   *
+   * @return {@code true} for a failure created by {@link #logged}
+   */
+  public boolean isLogged() {
+    return traits.contains(Trait.LOGGED);
+  }
+
+  /**
+   * Marks the failure of a call that has waited in vain for a connection which is still being
+   * opened. A cold start can be slow, so the locker does not take that for an outage at once.
+   *
+   * @return a copy for which {@link #isConnecting} is true
+   */
+  public StoreFailure whileConnecting() {
+    return copy(Trait.CONNECTING);
+  }
+
+  /**
+   * Returns whether the store is still connecting.
+   *
+   * @return {@code true} for a failure created by {@link #whileConnecting}
+   */
+  public boolean isConnecting() {
+    return traits.contains(Trait.CONNECTING);
+  }
+
+  private StoreFailure copy(Trait... added) {
+    Set<Trait> all = Set.copyOf(Stream.concat(traits.stream(), Stream.of(added)).toList());
+    StoreFailure copy = new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), all);
     Stream.of(getSuppressed()).forEach(copy::addSuppressed);
     return copy;
-  }
-
-  /**
-   * Identifies the failing node. The locker repeats its ownership checks for each node separately,
-   * so that one that stays down does not delay the others.
-   *
-   * @return the name from {@link #withNode}; otherwise the message, unless the failure is in doubt,
-   *     because all timeouts read alike
-   */
-  public Optional<String> node() {
-    return Optional.ofNullable(node != null || isInDoubt() ? node : getMessage());
   }
 }

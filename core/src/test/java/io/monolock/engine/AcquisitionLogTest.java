@@ -13,6 +13,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
+import io.monolock.engine.ScriptedStore.CallOutcome;
+import io.monolock.internal.adapter.LockerHealth;
+import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CapturedLog;
 import java.time.Duration;
@@ -65,6 +68,49 @@ class AcquisitionLogTest {
     succeed();
 
     assertThat(recoveries()).singleElement().asString().contains("SERVER_STATE");
+  }
+
+  private List<String> health() {
+    return ((LockerHealth) env.locker).failedAcquisitions();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void healthListsFailureUntilGrantOrThirtySeconds(boolean isGranted) {
+    failWith(Reason.SERVER_STATE);
+    env.advanceTime(ofSeconds(29));
+    assertThat(health()).singleElement().asString().contains("SERVER_STATE by test");
+
+    if (isGranted) {
+      succeed();
+    } else {
+      env.advanceTime(ofSeconds(1));
+    }
+
+    assertThat(health()).isEmpty();
+  }
+
+  @Test
+  void slowConnectIsReportedAfterTenSeconds() {
+    StoreFailure connecting =
+        new StoreFailure(Reason.UNAVAILABLE, true, "not ready", null).whileConnecting();
+    env.store.always(
+        ACQUIRE,
+        new CallOutcome() {
+          @Override
+          public <T> Mono<T> of(Mono<T> call) {
+            return Mono.delay(ofSeconds(1), env.time).then(Mono.error(connecting));
+          }
+        });
+
+    env.run(env.locker.acquire("a", OPTIONS.waitAtMost(ofMinutes(1))));
+    env.advanceTime(ofSeconds(9));
+    assertThat(warnings()).isEmpty();
+    assertThat(health()).isEmpty();
+    env.advanceTime(ofSeconds(4));
+
+    assertThat(warnings()).hasSize(1);
+    assertThat(health()).hasSize(1);
   }
 
   @Test

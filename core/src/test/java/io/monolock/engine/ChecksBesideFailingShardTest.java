@@ -11,6 +11,7 @@ import io.monolock.ReactiveLocker;
 import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.ExtendRequest;
 import io.monolock.store.InVirtualTime;
+import io.monolock.store.LockKeys;
 import io.monolock.store.StoreEvent;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem;
@@ -55,6 +56,11 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
     }
 
     @Override
+    public String nodeOf(LockKeys keys) {
+      return !doFailuresHaveNode ? "" : keys.asSet().contains("leader") ? "a" : "b";
+    }
+
+    @Override
     public Mono<Boolean> extend(ExtendRequest request) {
       if (request.keys().asSet().contains("leader")) {
         return isLeaderShardDown ? failAfter(leaderFailureMillis, "a") : store.extend(request);
@@ -72,7 +78,6 @@ class ChecksBesideFailingShardTest extends InVirtualTime {
           doFailuresHaveNode
               ? new StoreFailure(
                       StoreProblem.Reason.UNAVAILABLE, true, "call " + failedChecks, null)
-                  .withNode(shard)
                   .inDoubt()
                   .halfDone()
               : new StoreFailure(StoreProblem.Reason.UNAVAILABLE, true, message, null);

@@ -12,6 +12,7 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.adapter.LockerHealth;
 import io.monolock.redis.Lockers;
 import io.monolock.redis.RedisLockStore;
 import io.monolock.store.StoreFailure;
@@ -158,7 +159,14 @@ class IncidentsTest {
   /** Returns the warnings, or null if the store is down. */
   private List<String> health() {
     return get(
-        store.health().then(store.warnings().collectList()).onErrorComplete(StoreFailure.class));
+        store
+            .health()
+            .then(
+                store
+                    .warnings()
+                    .startWith(((LockerHealth) locker).failedAcquisitions())
+                    .collectList())
+            .onErrorComplete(StoreFailure.class));
   }
 
   @ParameterizedTest

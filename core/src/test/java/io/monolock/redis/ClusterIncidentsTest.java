@@ -10,6 +10,7 @@ import static org.awaitility.Awaitility.await;
 import io.monolock.Lock;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.adapter.LockerHealth;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CapturedLog;
 import io.monolock.test.FaultProxy;
@@ -57,6 +58,10 @@ class ClusterIncidentsTest {
     return log.lines("INFO").stream().filter(line -> line.contains("work again")).toList();
   }
 
+  private static List<String> failuresOf(ReactiveLocker locker) {
+    return ((LockerHealth) locker).failedAcquisitions();
+  }
+
   private static LockStoreException errorOf(ReactiveLocker locker, String key) {
     return catchThrowableOfType(
         LockStoreException.class, () -> get(locker.tryWithLock(key, Mono.just(1))));
@@ -75,13 +80,10 @@ class ClusterIncidentsTest {
 
     assertThat(warnings("OOM")).hasSize(1);
     assertThat(recoveries()).isEmpty();
-    assertThat(get(store.warnings().collectList()))
-        .singleElement()
-        .asString()
-        .contains("OOM", ":" + node.port());
+    assertThat(failuresOf(locker)).singleElement().asString().contains("OOM", ":" + node.port());
     node.server().restoreSettings();
     assertThat(errorOf(locker, OWN + "other")).isNull();
-    assertThat(get(store.warnings().collectList())).isEmpty();
+    assertThat(failuresOf(locker)).isEmpty();
     await().until(() -> !recoveries().isEmpty());
   }
 
@@ -94,9 +96,7 @@ class ClusterIncidentsTest {
     try {
       assertThat(errorOf(locker, OWN)).isNotNull();
       int ends = recoveries().size();
-      await()
-          .atMost(LIMIT)
-          .until(() -> get(store.warnings().take(1).onErrorComplete().hasElements()));
+      await().atMost(LIMIT).until(() -> !failuresOf(locker).isEmpty());
 
       await().atMost(LIMIT).until(() -> errorOf(locker, foreign) == null);
 
@@ -117,7 +117,10 @@ class ClusterIncidentsTest {
     assertThat(warnings("used as a single server").get(0))
         .contains("RedisClusterClient", "spring.data.redis.cluster.nodes");
     assertThat(errorOf(locker, foreign).reason()).isEqualTo(Reason.MISUSE);
-    assertThat(get(store.warnings().collectList())).singleElement().asString().contains("MOVED");
+    assertThat(get(store.warnings().collectList()))
+        .singleElement()
+        .asString()
+        .contains("used as a single server");
   }
 
   private void assertLocksWithoutWarning(RedisServer server, ReactiveLocker locker) {

@@ -146,14 +146,23 @@ class ConnectWarningTest {
     }
   }
 
+  private List<String> lockerWarnings() {
+    return log.lines("WARN").stream().filter(line -> line.contains("Acquisitions fail")).toList();
+  }
+
+  private void assertOneWarningNamesTheServer() {
+    await().until(() -> !lockerWarnings().isEmpty());
+    assertThat(lockerWarnings()).singleElement().asString().contains("127.0.0.1:" + proxy.port());
+    assertThat(warnings()).isEmpty();
+  }
+
   @Test
   void callThatTimesOutWhileConnectingWarnsOncePerOutage() {
     RedisLockStore store = patientStore();
 
     timeOutWhileConnecting(lockerOnSilentServer(store));
 
-    assertThat(warnings()).singleElement().asString().contains("127.0.0.1:" + proxy.port());
-    assertThat(log.lines("WARN")).noneMatch(line -> line.contains("Acquisitions fail"));
+    assertOneWarningNamesTheServer();
 
     proxy.blackHole(false);
     proxy.cut();
@@ -175,7 +184,8 @@ class ConnectWarningTest {
     proxy.cut();
     timeOutWhileConnecting(locker);
 
-    assertThat(warnings()).hasSize(2).last().asString().contains("Could not connect");
+    assertThat(lockerWarnings()).hasSize(1);
+    assertThat(warnings()).singleElement().asString().contains("Could not connect");
   }
 
   @Test
@@ -188,6 +198,7 @@ class ConnectWarningTest {
 
     assertThat(waiter).succeedsWithin(LIMIT);
     assertThat(warnings()).isEmpty();
+    assertThat(lockerWarnings()).isEmpty();
   }
 
   /** Connects to all primaries, and starts to move the slot of "a". Returns its new owner. */
@@ -264,7 +275,7 @@ class ConnectWarningTest {
     timeOutWhileConnecting(
         lockers.over(RedisLockStore.create(lockers.client(seed)), Duration.ofMillis(200)));
 
-    assertThat(warnings()).singleElement().asString().contains("127.0.0.1:" + proxy.port());
+    assertOneWarningNamesTheServer();
   }
 
   @Test

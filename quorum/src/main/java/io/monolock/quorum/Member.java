@@ -75,7 +75,12 @@ final class Member {
 
   /** Returns whether the member is up, and is not known to have lost data. */
   boolean mayVote() {
-    return isUp() && votesIn().isZero();
+    return isUp() && !hasLostData();
+  }
+
+  /** Returns whether its last grant has shown a data loss that still keeps it from voting. */
+  boolean hasLostData() {
+    return !votesIn().isZero();
   }
 
   /** Lets the member's refusals count again. Each grant still proves its own vote. */

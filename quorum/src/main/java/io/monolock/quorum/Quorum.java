@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import io.monolock.internal.FailedAcquisitions;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
@@ -22,7 +21,6 @@ final class Quorum {
 
   final List<Member> members;
   final QuorumSettings settings;
-  final FailedAcquisitions failures;
   final QuorumWakeUps wakeUps = new QuorumWakeUps(this);
   final QuorumLeases exclusive = new QuorumLeases(this, false);
   final QuorumLeases shared = new QuorumLeases(this, true);
@@ -38,7 +36,6 @@ final class Quorum {
             .mapToObj(index -> new Member(stores.get(index), index + 1, settings))
             .toList();
     this.settings = settings;
-    this.failures = new FailedAcquisitions(settings::now);
   }
 
   boolean areMembersChecked() {

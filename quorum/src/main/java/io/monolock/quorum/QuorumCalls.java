@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.quorum;
 
-import static io.monolock.internal.FailedAcquisitions.WHOLE_STORE;
 import static io.monolock.store.StoreProblem.Reason.MISUSE;
 import static io.monolock.store.StoreProblem.Reason.TIMEOUT;
 import static io.monolock.store.StoreProblem.Reason.UNAVAILABLE;
@@ -82,23 +81,8 @@ abstract class QuorumCalls implements LockStore {
         request.token(),
         lease -> {
           lease.takeBack(request.keys());
-          return lease
-              .inOrder(new QuorumAcquire(lease, request)::begin)
-              .doOnNext(this::onResponse)
-              .doOnError(StoreFailure.class, this::onFailure);
+          return lease.inOrder(new QuorumAcquire(lease, request)::begin);
         });
-  }
-
-  private void onResponse(Grant grant) {
-    if (grant instanceof Grant.Granted) {
-      quorum.failures.clear();
-    }
-  }
-
-  private void onFailure(StoreFailure failure) {
-    if (failure.reason() != MISUSE) {
-      quorum.failures.onFailure(WHOLE_STORE, failure);
-    }
   }
 
   /**
@@ -189,14 +173,12 @@ abstract class QuorumCalls implements LockStore {
   }
 
   /**
-   * Emits the last failed acquisition, until a lock is granted or 30 seconds have passed. Then
-   * emits the warnings of the members as they respond, each with the member's number, and fails
-   * unless a majority responds.
+   * Warns if too few members may vote. Then emits the warnings of the members as they respond, each
+   * with the member's number, and fails unless a majority responds.
    */
   @Override
   public Flux<String> warnings() {
-    return open(Mono::empty)
-        .thenMany(Flux.defer(() -> inspection.warnings().startWith(quorum.failures.warnings())));
+    return open(Mono::empty).thenMany(Flux.defer(inspection::warnings));
   }
 
   /**

@@ -16,6 +16,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -189,7 +190,21 @@ final class QuorumInspection {
             .flatMap(call -> call.outcome().then(Mono.defer(() -> Mono.justOrEmpty(call.answer()))))
             .flatMapIterable(warnings -> warnings);
     // Subscribing to the first source creates the calls.
-    return Flux.mergeDelayError(1, broadcast.all(UNAVAILABLE).then(Mono.<String>empty()), answers);
+    return Flux.mergeDelayError(1, broadcast.all(UNAVAILABLE).then(Mono.<String>empty()), answers)
+        .startWith(tooFewVoters());
+  }
+
+  private List<String> tooFewVoters() {
+    long voters = quorum.members.stream().filter(member -> !member.hasLostData()).count();
+    return voters >= quorum.majority()
+        ? List.of()
+        : List.of(
+            String.format(
+                Locale.ROOT,
+                "%d of %d members may vote, because the others are new or may have lost data; wait for"
+                    + " largestTtl, or call declareNew() once for a new quorum",
+                voters,
+                quorum.members.size()));
   }
 
   private static Flux<String> warningsOf(Member member) {

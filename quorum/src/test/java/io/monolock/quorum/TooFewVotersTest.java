@@ -82,21 +82,15 @@ class TooFewVotersTest {
     assertThat(busy(quorum.acquire(store, ALICE))).as("without another pause").isPresent();
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void failureIsAWarningUntilAGrantOrThirtySeconds(boolean isGranted) {
+  @Test
+  void warningLastsUntilAMajorityMayVote() {
     restart(2, 3);
-    quorum.advanceTime(Duration.ofSeconds(28));
     assertThat(quorum.run(store.warnings().collectList()).value())
         .singleElement()
         .asString()
         .contains("1 of 3 members may vote");
 
-    if (isGranted) {
-      assertThat(isGranted(quorum.acquire(store, ALICE))).isTrue();
-    } else {
-      quorum.advanceTime(Duration.ofSeconds(1));
-    }
+    quorum.advanceTime(Duration.ofSeconds(28));
 
     assertThat(quorum.run(store.warnings().collectList()).value()).isEmpty();
   }

@@ -32,7 +32,7 @@ public abstract class ExtendCommand extends LeaseCommand<Boolean> {
   }
 
   @Override
-  protected final Mono<Boolean> call() {
+  protected Mono<Boolean> call() {
     return lease().store().extend(new ExtendRequest(keys(), lease().token(), ttl));
   }
 

@@ -5,6 +5,7 @@ import io.monolock.LockOptions;
 import io.monolock.engine.lease.Hold;
 import io.monolock.engine.lease.Lease;
 import io.monolock.engine.lease.LeaseCommand;
+import io.monolock.engine.runtime.AcquisitionLog.Response;
 import io.monolock.engine.runtime.DirectMono;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.Failures;
@@ -75,6 +76,9 @@ final class Attempt extends LeaseCommand<Grant> {
   private final long ownLeasesMark;
   private final long requestedAt;
 
+  /** The store's node for the keys, once the attempt is sent. Written without the engine lock. */
+  private volatile String node = "";
+
   private boolean isLimitedByTtl;
   private boolean hasFailed;
   private @Nullable LeaveCommand leave;
@@ -132,6 +136,10 @@ final class Attempt extends LeaseCommand<Grant> {
 
   long requestedAt() {
     return requestedAt;
+  }
+
+  String node() {
+    return node;
   }
 
   long ownLeasesMark() {
@@ -262,6 +270,7 @@ final class Attempt extends LeaseCommand<Grant> {
 
   @Override
   protected Mono<Grant> call() {
+    node = store.nodeOf(keys());
     if (source != null) {
       return transferFrom(source);
     }
@@ -292,13 +301,20 @@ final class Attempt extends LeaseCommand<Grant> {
     if (counted != null) {
       throttle.onResponse(counted);
       if (!hasFailed && !isExpired()) {
-        engine.acquisitionLog().onResponse(response instanceof Grant.Granted);
+        engine.acquisitionLog().onResponse(node, kindOf(response));
       }
     }
     if (leave != null && response instanceof Grant.Granted) {
       boolean unused = leave.withdraw(); // The grant has removed the entry.
     }
     place.onResponse(this, response);
+  }
+
+  private Response kindOf(Grant response) {
+    if (response instanceof Grant.Busy) {
+      return Response.REFUSAL;
+    }
+    return isTransfer() || place.wasRefused() ? Response.GRANT_TO_WAITER : Response.GRANT;
   }
 
   @Override
@@ -312,7 +328,6 @@ final class Attempt extends LeaseCommand<Grant> {
 
   @Override
   protected void afterStoreFailure(StoreFailure failure) {
-    engine.acquisitionLog().afterStoreFailure(failure);
     if (failure.isAfterFreshGrant()) {
       lease().onGrantWithheld(keys());
     }

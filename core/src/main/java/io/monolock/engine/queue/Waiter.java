@@ -331,7 +331,7 @@ final class Waiter implements PartSequence.Request {
   private void giveUp(@Nullable Throwable error) {
     if (queued) {
       if (queue != null) {
-        engine.acquisitionLog().onGaveUp(call.keys(), queue.lastResponse().failure());
+        queue.onWaiterGaveUp();
       }
       call.fail(error != null ? error : currentError());
     }

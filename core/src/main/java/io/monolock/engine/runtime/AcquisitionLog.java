@@ -2,15 +2,15 @@
 package io.monolock.engine.runtime;
 
 import static java.util.concurrent.TimeUnit.MINUTES;
+import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.monolock.ReactiveLocker;
-import io.monolock.internal.FailedAcquisitions;
-import io.monolock.internal.FailureMark;
 import io.monolock.store.LockKeys;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import java.util.EnumMap;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -18,23 +18,43 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs when acquisitions start to fail, and when they work again. Requires the engine lock.
+ * Logs when acquisitions start to fail, and when they work again, and lists the failures for health
+ * checks. Requires the engine lock.
  *
- * <p>Each reason has its own incident, which normally ends at the next success, unless the store
- * still lists a failure, as of one shard. If the failures return soon, they probably affect only
- * some keys. Such an incident ends only with a success after a quiet period, which limits the rate
- * of the log.
+ * <p>Each reason has its own incident, which normally ends at the next success, unless a failure of
+ * another node is still listed. If the failures return soon, they probably affect only some keys.
+ * Such an incident ends only with a success after a quiet period, which limits the rate of the log.
  */
 public final class AcquisitionLog {
 
   private static final Logger LOG = LoggerFactory.getLogger(ReactiveLocker.class);
   private static final long QUIET_PERIOD = MINUTES.toNanos(1);
 
+  /** Lettuce's default connect timeout. */
+  private static final long LONGEST_CONNECT = SECONDS.toNanos(10);
+
+  /** What a response shows about the store. */
+  public enum Response {
+    /** The store is reachable. It may still reject every write. */
+    REFUSAL,
+    /** A grant to a caller that was already waiting, which even a full server makes. */
+    GRANT_TO_WAITER,
+    GRANT;
+
+    boolean ends(Reason reason) {
+      return switch (this) {
+        case REFUSAL -> !Failures.isErrorReply(reason);
+        case GRANT_TO_WAITER -> reason != Reason.SERVER_STATE;
+        case GRANT -> true;
+      };
+    }
+  }
+
   private final EngineLock lock;
   private final TimerWheel timers;
   private final Map<Reason, Incident> incidents = new EnumMap<>(Reason.class);
   private final Map<Reason, Long> endedAt = new EnumMap<>(Reason.class);
-  private @Nullable FailedAcquisitions listedByStore;
+  private final FailedAcquisitions failed = new FailedAcquisitions();
 
   private static final class Incident {
     private final boolean isPartial;
@@ -65,33 +85,37 @@ public final class AcquisitionLog {
    * Logs the failure of an attempt that will be repeated, if it indicates an outage. A pending
    * connect is not yet an outage, because a cold start can be slow.
    *
+   * @param failingSince when the first of the attempts that have failed in a row was requested
    * @param mayRecover whether the next attempt will probably get a reply that this one has missed
    */
-  public void onRetriedFailure(LockKeys keys, StoreFailure failure, boolean mayRecover) {
-    FailureMark.Warning warning = FailureMark.warningOf(failure);
-    boolean isTooEarly = warning == null ? mayRecover : !warning.isLogged();
+  public void onRetriedFailure(
+      LockKeys keys, String node, StoreFailure failure, long failingSince, boolean mayRecover) {
+    boolean isTooEarly =
+        failure.isConnecting()
+            ? timers.now() - failingSince < LONGEST_CONNECT
+            : mayRecover && !failure.isLogged();
     if (!isTooEarly || !Failures.isUnanswered(failure)) {
-      onFailure(keys, failure);
+      onFailure(keys, node, failure);
     }
   }
 
   /** Logs the failure that a caller receives, if {@link #onRetriedFailure} may have skipped it. */
-  public void onGaveUp(LockKeys keys, @Nullable StoreFailure failure) {
+  public void onGaveUp(LockKeys keys, String node, @Nullable StoreFailure failure) {
     if (failure != null && Failures.isUnanswered(failure)) {
-      onFailure(keys, failure);
+      onFailure(keys, node, failure);
     }
   }
 
-  public void onFailure(LockKeys keys, StoreFailure failure) {
+  public void onFailure(LockKeys keys, String node, StoreFailure failure) {
     long now = timers.now();
     Reason reason = failure.reason();
     String message = String.valueOf(failure.getMessage());
     Incident incident = incidents.computeIfAbsent(reason, first -> open(reason, now));
     incident.failedAt = now;
-    FailureMark.Warning storeWarning = FailureMark.warningOf(failure);
-    if (storeWarning != null) {
-      lock.afterUnlock(storeWarning::log);
-    } else if (incident.needsWarning(message, now)) {
+    if (reason != Reason.MISUSE) { // That concerns one key or token.
+      failed.add(node, reason, message, now);
+    }
+    if (!failure.isLogged() && incident.needsWarning(message, now)) {
       incident.warning = message;
       incident.warnedAt = now;
       lock.afterUnlock(
@@ -100,15 +124,9 @@ public final class AcquisitionLog {
     }
   }
 
-  /**
-   * Remembers the store's list of failed acquisitions. Only the store's own failures refer to it,
-   * not the locker's timeouts.
-   */
-  public void afterStoreFailure(StoreFailure failure) {
-    FailedAcquisitions list = FailureMark.listOf(failure);
-    if (list != null) {
-      listedByStore = list;
-    }
+  /** Describes the last failed acquisition of each node that has not worked since. */
+  public List<String> failures() {
+    return failed.warnings(timers.now());
   }
 
   private Incident open(Reason reason, long now) {
@@ -117,16 +135,19 @@ public final class AcquisitionLog {
         reason == Reason.MISUSE || (previousEnd != null && now - previousEnd < QUIET_PERIOD));
   }
 
-  /** A refusal shows only that the store is reachable. It may still reject every write. */
-  public void onResponse(boolean isGrant) {
-    if (incidents.isEmpty() || (listedByStore != null && !listedByStore.isEmpty())) {
+  public void onResponse(String node, Response response) {
+    if (incidents.isEmpty()) {
       return;
     }
     long now = timers.now();
+    failed.remove(node, response::ends);
+    if (!failed.isEmpty(now)) {
+      return;
+    }
     Set<Reason> ended = EnumSet.noneOf(Reason.class);
     incidents.forEach(
         (reason, incident) -> {
-          if ((isGrant || !Failures.isErrorReply(reason)) && incident.endsWithSuccess(now)) {
+          if (response.ends(reason) && incident.endsWithSuccess(now)) {
             ended.add(reason);
             endedAt.put(reason, now);
           }

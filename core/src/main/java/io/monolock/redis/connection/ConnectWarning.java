@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.redis.connection;
 
-import io.monolock.internal.FailureMark;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.OrderedFuture;
 import io.monolock.redis.support.SharedTimer;
@@ -12,7 +11,6 @@ import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,7 +40,7 @@ public final class ConnectWarning {
   }
 
   /** Observes a request for a connection. */
-  public Request watch(OrderedFuture<?> connection) {
+  public Pending watch(OrderedFuture<?> connection) {
     Outage outage = current;
     Future<?> silence = SharedTimer.schedule(LONGEST_SILENCE, outage::onLongSilence);
     connection.whenDone(
@@ -55,54 +53,43 @@ public final class ConnectWarning {
             SharedTimer.execute(() -> outage.onFailure(ErrorMapping.ofConnecting(error)));
           }
         });
-    return () -> {
+    return (failure, isAcquisition) -> {
       if (connection.value() != null) {
-        return null;
+        return failure;
       }
-      return connection.hasFailed() ? FailureMark.LOGGED : outage;
+      if (connection.hasFailed() || outage.isLogged) {
+        return failure.logged();
+      }
+      if (isAcquisition) {
+        outage.isLeftToLocker = true;
+      }
+      String message = failure.getMessage() + "; still connecting to " + server.get();
+      return new StoreFailure(failure.reason(), failure.isTransient(), message, failure.getCause())
+          .whileConnecting();
     };
   }
 
   /** A request for a connection that is being watched. */
-  public interface Request {
+  public interface Pending {
 
-    Request NONE = () -> null;
+    Pending NONE = (failure, isAcquisition) -> failure;
 
-    /** Returns the warning for a call that has failed, or null if the request has succeeded. */
-    FailureMark.@Nullable Warning warning();
+    /** Marks the failure of a call that has got no connection, so that its cause is logged once. */
+    StoreFailure mark(StoreFailure failure, boolean isAcquisition);
   }
 
-  /** The requests since the last success. Only the thread of SharedTimer changes it. */
-  private final class Outage implements FailureMark.Warning {
+  /** The requests since the last success. Only the thread of SharedTimer logs. */
+  private final class Outage {
     private final Set<Reason> reported = EnumSet.noneOf(Reason.class);
     private volatile boolean isLogged;
 
-    /** Reports the silence early. An error that follows soon is still logged, as the cause. */
-    @Override
-    public void log() {
-      SharedTimer.execute(
-          () -> {
-            if (!isLogged) {
-              warn(silence());
-            }
-          });
-    }
-
-    @Override
-    public boolean isLogged() {
-      return isLogged;
-    }
+    /** Whether an acquisition has failed because of the silence, which the locker then logs. */
+    private volatile boolean isLeftToLocker;
 
     void onLongSilence() {
-      if (isLogged && reported.isEmpty()) {
-        reported.add(silence().reason()); // It was reported early.
-      } else {
-        onFailure(silence());
+      if (!isLeftToLocker) {
+        onFailure(ErrorMapping.connectionNotReady(server.get()));
       }
-    }
-
-    private StoreFailure silence() {
-      return ErrorMapping.connectionNotReady(server.get());
     }
 
     void onFailure(StoreFailure failure) {

@@ -29,8 +29,8 @@ public interface Route {
   }
 
   /** Returns the request that a call has waited for, if a {@link ConnectWarning} watches it. */
-  default ConnectWarning.Request connectRequest() {
-    return ConnectWarning.Request.NONE;
+  default ConnectWarning.Pending connectRequest() {
+    return ConnectWarning.Pending.NONE;
   }
 
   /** Sends the commands that must directly precede the call. */

@@ -5,7 +5,6 @@ import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisNoScriptException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.reactive.RedisScriptingReactiveCommands;
-import io.monolock.internal.FailureMark;
 import io.monolock.redis.support.ErrorMapping;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptRequest;
@@ -157,8 +156,11 @@ public final class ScriptCall<T> extends Mono<T> {
           start(other);
         } else {
           StoreFailure failure = ErrorMapping.ofConnecting(e);
-          boolean isShutdown = ErrorMapping.isShutdown(failure);
-          fail(failure, isShutdown ? FailureMark.LOGGED : route.connectRequest().warning());
+          StoreFailure described = route.describe(failure);
+          end(
+              ErrorMapping.isShutdown(failure)
+                  ? described.logged()
+                  : route.connectRequest().mark(described, call.isGrant != null));
         }
       } else if (connection != null && state == IN_FLIGHT) {
         send(connection, false);
@@ -296,18 +298,14 @@ public final class ScriptCall<T> extends Mono<T> {
     }
 
     private void fail(StoreFailure failure) {
+      StoreFailure described = route.describe(failure);
       // The shutdown of the client has a warning of its own.
-      boolean isLogged = connection != null && connection.isClosedExternally();
-      fail(failure, isLogged ? FailureMark.LOGGED : null);
+      end(connection != null && connection.isClosedExternally() ? described.logged() : described);
     }
 
-    private void fail(StoreFailure failure, FailureMark.@Nullable Warning warning) {
+    private void end(StoreFailure failure) {
       if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
-        StoreFailure described = route.describe(failure);
-        if (warning != null) {
-          FailureMark.on(described).setWarning(warning);
-        }
-        subscriber.onError(described);
+        subscriber.onError(failure);
       }
     }
   }

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Mono;
@@ -28,6 +29,7 @@ final class ClusterWarning {
   private final Servers servers;
   private final String keyPrefix;
   private final AtomicBoolean hasAsked = new AtomicBoolean();
+  private volatile @Nullable String warning;
 
   ClusterWarning(Servers servers, String keyPrefix) {
     this.servers = servers;
@@ -69,10 +71,16 @@ final class ClusterWarning {
   }
 
   private void warn() {
-    LOG.warn(
-        "{} is used as a single server, but other primaries of its cluster own hash slots, so"
-            + " locks on their keys will fail; {}",
-        servers.describe(),
-        ErrorReply.USE_CLUSTER_CLIENT);
+    warning =
+        servers.describe()
+            + " is used as a single server, but other primaries of its cluster own hash slots, so"
+            + " locks on their keys will fail; "
+            + ErrorReply.USE_CLUSTER_CLIENT;
+    LOG.warn("{}", warning);
+  }
+
+  /** Emits the warning, once it has been logged. */
+  Mono<String> warning() {
+    return Mono.fromSupplier(() -> warning);
   }
 }

@@ -55,7 +55,8 @@ final class Boot3HealthContributor implements FactoryBean<Object> {
     Map<String, Object> indicators = new LinkedHashMap<>();
     SimpleAutowireCandidateResolver.resolveAutowireCandidates(beans, LockStore.class)
         .forEach(
-            (name, store) -> indicators.put(name, indicator(new StoreHealthCheck(store, timeout))));
+            (name, store) ->
+                indicators.put(name, indicator(new StoreHealthCheck(store, timeout, beans))));
     return indicators.size() == 1
         ? indicators.values().iterator().next()
         : load(COMPOSITE).getMethod("fromMap", Map.class).invoke(null, indicators);

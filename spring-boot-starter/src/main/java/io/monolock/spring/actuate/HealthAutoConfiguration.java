@@ -28,8 +28,11 @@ public final class HealthAutoConfiguration
     extends CompositeReactiveHealthContributorConfiguration<StoreHealthIndicator, LockStore> {
 
   /** Created by Spring. */
-  HealthAutoConfiguration(Environment environment) {
-    super(store -> new StoreHealthIndicator(store, StoreHealthCheck.commandTimeout(environment)));
+  HealthAutoConfiguration(Environment environment, ConfigurableListableBeanFactory beans) {
+    super(
+        store ->
+            new StoreHealthIndicator(
+                new StoreHealthCheck(store, StoreHealthCheck.commandTimeout(environment), beans)));
   }
 
   @Bean

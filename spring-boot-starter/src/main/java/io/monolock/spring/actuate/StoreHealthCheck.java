@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.actuate;
 
+import io.monolock.ReactiveLocker;
+import io.monolock.internal.adapter.LockerHealth;
+import io.monolock.reactor.ReentrantLocker;
+import io.monolock.spring.shutdown.SharedStore;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreHealth;
 import java.time.Duration;
@@ -9,6 +13,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.core.env.Environment;
@@ -17,7 +23,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
 /** Checks one store, independently of the health API of a Spring Boot version. */
-record StoreHealthCheck(LockStore store, Duration timeout) {
+record StoreHealthCheck(LockStore store, Duration timeout, ConfigurableListableBeanFactory beans) {
 
   static final String FAILURE_MESSAGE = "Lock store health check failed";
 
@@ -41,7 +47,24 @@ record StoreHealthCheck(LockStore store, Duration timeout) {
 
   /** Neither a warning nor a failure to read the server's settings takes the instance down. */
   private Mono<List<String>> warnings() {
-    return Flux.defer(store::warnings).take(timeout).onErrorComplete().collectSortedList();
+    return Flux.defer(() -> Flux.fromStream(failedAcquisitions()).distinct())
+        .concatWith(Flux.defer(store::warnings))
+        .take(timeout)
+        .onErrorComplete()
+        .collectSortedList();
+  }
+
+  /** Asks the store's lockers, without creating a lazy one. */
+  private Stream<String> failedAcquisitions() {
+    List<LockStore> views = List.of(store, new SharedStore(store));
+    return Stream.of(beans.getBeanNamesForType(ReactiveLocker.class, false, false))
+        .map(beans::getSingleton)
+        .map(bean -> bean instanceof ReentrantLocker view ? view.unwrap() : bean)
+        .flatMap(
+            bean ->
+                bean instanceof LockerHealth locker && views.contains(locker.store())
+                    ? locker.failedAcquisitions().stream()
+                    : Stream.empty());
   }
 
   private TimeoutException noAnswer() {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.actuate;
 
-import io.monolock.store.LockStore;
-import java.time.Duration;
 import org.springframework.boot.health.contributor.AbstractReactiveHealthIndicator;
 import org.springframework.boot.health.contributor.Health;
 import reactor.core.publisher.Mono;
@@ -12,9 +10,9 @@ final class StoreHealthIndicator extends AbstractReactiveHealthIndicator {
 
   private final StoreHealthCheck check;
 
-  StoreHealthIndicator(LockStore store, Duration timeout) {
+  StoreHealthIndicator(StoreHealthCheck check) {
     super(StoreHealthCheck.FAILURE_MESSAGE);
-    this.check = new StoreHealthCheck(store, timeout);
+    this.check = check;
   }
 
   @Override

@@ -10,11 +10,16 @@ import io.monolock.Lock;
 import io.monolock.LockObserver;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.reactor.ReentrantLocker;
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.spring.WebApp;
+import io.monolock.store.AcquireRequest;
+import io.monolock.store.Grant;
 import io.monolock.store.LockStore;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem;
 import io.monolock.test.RedisExtension;
 import io.monolock.test.RedisServer;
 import java.time.Duration;
@@ -25,6 +30,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
@@ -135,7 +141,10 @@ class ActuatorTest {
   }
 
   private static Health health(LockStore store, Duration timeout) {
-    return new StoreHealthIndicator(store, timeout).health().block(TIMEOUT);
+    return new StoreHealthIndicator(
+            new StoreHealthCheck(store, timeout, new DefaultListableBeanFactory()))
+        .health()
+        .block(TIMEOUT);
   }
 
   @Test
@@ -248,7 +257,11 @@ class ActuatorTest {
         List.<Flux<String>>of(
             Flux.empty(), Flux.never(), Flux.error(new IllegalStateException()))) {
       when(store.warnings()).thenReturn(Flux.just("evicts keys").concatWith(end));
-      StepVerifier.withVirtualTime(() -> new StoreHealthIndicator(store, TIMEOUT).health())
+      StepVerifier.withVirtualTime(
+              () ->
+                  new StoreHealthIndicator(
+                          new StoreHealthCheck(store, TIMEOUT, new DefaultListableBeanFactory()))
+                      .health())
           .thenAwait(TIMEOUT)
           .assertNext(
               health -> {
@@ -258,6 +271,39 @@ class ActuatorTest {
           .expectComplete()
           .verify(TIMEOUT);
     }
+  }
+
+  @Test
+  void failedAcquisitionIsShownForItsOwnStore() {
+    LockStore full =
+        new DelegatingLockStore(InMemoryLockStore.create()) {
+          @Override
+          public Mono<Grant> acquire(AcquireRequest request) {
+            return Mono.error(
+                new StoreFailure(StoreProblem.Reason.SERVER_STATE, true, "OOM", null));
+          }
+        };
+
+    runner
+        .withBean(LockStore.class, () -> full)
+        .withPropertyValues("monolock.store=redis")
+        .run(
+            context -> {
+              context
+                  .getBean(ReactiveLocker.class)
+                  .tryAcquire("a")
+                  .onErrorComplete()
+                  .block(TIMEOUT);
+              var beans = context.getBeanFactory();
+
+              assertThat(new StoreHealthCheck(full, TIMEOUT, beans).details().block(TIMEOUT))
+                  .containsEntry("warnings", List.of("An acquisition has failed: OOM"));
+              assertThat(
+                      new StoreHealthCheck(InMemoryLockStore.create(), TIMEOUT, beans)
+                          .details()
+                          .block(TIMEOUT))
+                  .doesNotContainKey("warnings");
+            });
   }
 
   @Test

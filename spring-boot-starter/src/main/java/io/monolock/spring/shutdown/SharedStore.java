@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.spring;
+package io.monolock.spring.shutdown;
 
-import io.monolock.spring.shutdown.LockerShutdown;
 import io.monolock.store.ForwardingLockStore;
 import io.monolock.store.LockStore;
 import java.util.Objects;
@@ -12,9 +11,9 @@ import reactor.core.publisher.Mono;
  * A store that several lockers share. No locker closes it, because the others may still hold locks.
  * {@link LockerShutdown} closes it after all lockers.
  */
-final class SharedStore extends ForwardingLockStore {
+public final class SharedStore extends ForwardingLockStore {
 
-  SharedStore(LockStore store) {
+  public SharedStore(LockStore store) {
     super(store);
   }
 
