@@ -13,7 +13,7 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.resource.ClientResources;
 import io.monolock.redis.HandshakeRace.Late;
-import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.ConnectionFactory.ConnectAttempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.store.StoreFailure;
@@ -197,8 +197,8 @@ class RejectedLoginTest {
 
   /** Uses no store, whose monitors would also connect. */
   private int connectsUntilFailure(boolean isSuperseded) {
-    Attempt attempt =
-        new Attempt() {
+    ConnectAttempt attempt =
+        new ConnectAttempt() {
           @Override
           public void own(PipelinedConnection connection) {}
 

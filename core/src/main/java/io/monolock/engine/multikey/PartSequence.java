@@ -48,7 +48,7 @@ public final class PartSequence {
     long waitDeadline();
 
     /** Creates a request that reports to the sequence and has the rank of this caller. */
-    Request newRequest(Acquisition part);
+    PartWait newRequest(Acquisition part);
 
     /** Accepts a hold on all keys. */
     void deliver(Hold whole);
@@ -58,7 +58,7 @@ public final class PartSequence {
   }
 
   /** The wait for one part. */
-  public interface Request {
+  public interface PartWait {
 
     LockKeys keys();
 
@@ -72,7 +72,7 @@ public final class PartSequence {
     /**
      * Withdraws in favor of another request of the caller, so that the queue keeps its position.
      */
-    void replaceWith(Request next);
+    void replaceWith(PartWait next);
   }
 
   private final EngineContext engine;
@@ -92,7 +92,7 @@ public final class PartSequence {
   /** The index of the part that is acquired first. */
   private int lead;
 
-  private @Nullable Request request;
+  private @Nullable PartWait request;
 
   /** The patience that has run out for the lead, and when. Null if no part was missing. */
   private @Nullable Patience exhausted;
@@ -124,7 +124,7 @@ public final class PartSequence {
     newRequest(lead, acquisition.options()).enqueue();
   }
 
-  private Request newRequest(int index, LockOptions options) {
+  private PartWait newRequest(int index, LockOptions options) {
     waiting = false;
     request = caller.newRequest(acquisition.part(index, options));
     return request;
@@ -211,7 +211,7 @@ public final class PartSequence {
   }
 
   private void leadWithMissingPart() {
-    Request replaced = requireNonNull(request);
+    PartWait replaced = requireNonNull(request);
     exhausted = patience();
     exhaustedAt = engine.now();
     lead = nextIndex();
@@ -228,7 +228,7 @@ public final class PartSequence {
 
   /** Keys that an abandoned attempt took would block the waiters that are now ahead of it. */
   @SuppressWarnings("ReferenceEquality") // identifies the attempt in flight
-  public void onAttemptAbandoned(Request displaced) {
+  public void onAttemptAbandoned(PartWait displaced) {
     Runnable startOverIfWaiting =
         () -> {
           if (displaced == request

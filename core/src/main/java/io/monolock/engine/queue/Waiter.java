@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * The wait of a {@link Call} in one {@link WaitQueue}, for all its keys or for one of its parts. It
  * runs the caller's retry spec and time limit, and chooses the error if it gives up.
  */
-final class Waiter implements PartSequence.Request {
+final class Waiter implements PartSequence.PartWait {
 
   private static final long MAX_TIME_FOR_RESPONSE = MILLISECONDS.toNanos(250);
 
@@ -348,7 +348,7 @@ final class Waiter implements PartSequence.Request {
   }
 
   @Override
-  public void replaceWith(PartSequence.Request next) {
+  public void replaceWith(PartSequence.PartWait next) {
     queued = false;
     WaitQueue left = queue;
     call.setMissedReply(!admitted || requireNonNull(left).lastResponse().failure() != null);

@@ -8,7 +8,7 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.metrics.CommandLatencyRecorder;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.SocketAddressResolver;
-import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.ConnectionFactory.ConnectAttempt;
 import io.monolock.redis.support.ErrorMapping;
 import java.net.SocketAddress;
 import java.util.Collections;
@@ -51,7 +51,7 @@ public final class MonitorClient {
    * @param address one address of the URI's host, with that host's name for TLS; null for any
    */
   public CompletionStage<PipelinedConnection> connect(
-      RedisURI uri, @Nullable SocketAddress address, Attempt attempt) {
+      RedisURI uri, @Nullable SocketAddress address, ConnectAttempt attempt) {
     if (address == null) {
       return connect(
           uri, monitorClient -> monitorClient.connectAsync(StringCodec.UTF8, uri), attempt);
@@ -69,12 +69,13 @@ public final class MonitorClient {
   }
 
   /** Opens a connection for subscriptions. */
-  public CompletionStage<PipelinedConnection> connectPubSub(RedisURI uri, Attempt attempt) {
+  public CompletionStage<PipelinedConnection> connectPubSub(RedisURI uri, ConnectAttempt attempt) {
     return connect(
         uri, monitorClient -> monitorClient.connectPubSubAsync(StringCodec.UTF8, uri), attempt);
   }
 
-  private CompletionStage<PipelinedConnection> connect(RedisURI uri, Start start, Attempt attempt) {
+  private CompletionStage<PipelinedConnection> connect(
+      RedisURI uri, Start start, ConnectAttempt attempt) {
     return connector.runOnNewThread(
         () -> {
           RedisClient monitorClient = client();

@@ -17,8 +17,8 @@ import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptArgs;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.redis.waiting.ParkedAttempts;
-import io.monolock.redis.waiting.QueueGate.Admission;
 import io.monolock.redis.waiting.QueueGate;
+import io.monolock.redis.waiting.QueueGate.Admission;
 import io.monolock.redis.waiting.QueueWatch;
 import io.monolock.redis.waiting.WakeUps;
 import io.monolock.store.AcquireRequest;
@@ -107,7 +107,7 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
   public Mono<Grant> acquire(AcquireRequest request) {
     return Mono.defer(
         () -> {
-          WakeUps.Attempt attempt = register(request);
+          WakeUps.Registration attempt = register(request);
           return switch (admit(request, attempt == null ? null : attempt::wake)) {
             case SEND ->
                 scripts
@@ -172,8 +172,8 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
     return onAnswer(next, reply);
   }
 
-  private WakeUps.@Nullable Attempt register(AcquireRequest request) {
-    WakeUps.Attempt attempt = queues.wakeUps.attempt(request.keys(), request.token());
+  private WakeUps.@Nullable Registration register(AcquireRequest request) {
+    WakeUps.Registration attempt = queues.wakeUps.attempt(request.keys(), request.token());
     if (attempt != null && request.turn() != null) {
       attempt.joinsQueue();
     } else if (attempt != null) {
@@ -206,7 +206,8 @@ abstract sealed class QueuedLocks extends DelegatingLockStore permits FairLocks,
     return reply.grant(request.fenced());
   }
 
-  private @Nullable QueueWatch watch(AcquireRequest request, WakeUps.@Nullable Attempt attempt) {
+  private @Nullable QueueWatch watch(
+      AcquireRequest request, WakeUps.@Nullable Registration attempt) {
     return attempt != null && scripts.openTracked(request.keys())
         ? new QueueWatch(
             scripts,

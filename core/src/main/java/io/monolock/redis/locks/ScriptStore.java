@@ -177,7 +177,7 @@ public final class ScriptStore implements LockStore, QuorumMember {
   }
 
   private ScriptSender.@Nullable Listener waiter(LockKeys keys, String token) {
-    WakeUps.Attempt attempt = wakeUps.attempt(keys, token);
+    WakeUps.Registration attempt = wakeUps.attempt(keys, token);
     if (attempt == null || !scripts.openTracked(keys)) {
       return null;
     }

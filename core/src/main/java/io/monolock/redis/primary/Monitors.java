@@ -4,7 +4,7 @@ package io.monolock.redis.primary;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.monolock.redis.connection.ConnectionFactory;
-import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.ConnectionFactory.ConnectAttempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.MonitorClient;
 import io.monolock.redis.connection.PipelinedConnection;
@@ -105,7 +105,7 @@ final class Monitors {
   }
 
   /** Connects to exactly this endpoint, whatever its name resolves to now. Any thread may call. */
-  CompletionStage<PipelinedConnection> connect(Endpoint endpoint, Attempt attempt) {
+  CompletionStage<PipelinedConnection> connect(Endpoint endpoint, ConnectAttempt attempt) {
     return client.connect(servers.uriOf(endpoint), endpoint.resolved(), attempt);
   }
 

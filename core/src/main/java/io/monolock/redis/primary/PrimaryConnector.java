@@ -3,7 +3,7 @@ package io.monolock.redis.primary;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
-import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.ConnectionFactory.ConnectAttempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.Handshake;
 import io.monolock.redis.connection.MaintenanceNotices;
@@ -49,7 +49,7 @@ final class PrimaryConnector {
   private final ClusterWarning clusterWarning;
 
   /** The connects by name that have not ended. */
-  private final List<Attempt> pending = new ArrayList<>();
+  private final List<ConnectAttempt> pending = new ArrayList<>();
 
   /** The end of the latest announced maintenance. Written on event loops. */
   private volatile long movingUntil = System.nanoTime();
@@ -77,9 +77,9 @@ final class PrimaryConnector {
   }
 
   /** Completes with an admitted connection, on the thread of the timer. */
-  CompletionStage<PipelinedConnection> connect(Endpoint target, Attempt attempt) {
+  CompletionStage<PipelinedConnection> connect(Endpoint target, ConnectAttempt attempt) {
     long term = tracker.policy().term();
-    if (target.resolved() != null && pending.stream().anyMatch(Attempt::isSuperseded)) {
+    if (target.resolved() != null && pending.stream().anyMatch(ConnectAttempt::isSuperseded)) {
       return connectToAddress(target, term, attempt);
     }
     pending.add(attempt);
@@ -96,7 +96,7 @@ final class PrimaryConnector {
   }
 
   /** Unlike the other methods, this one may be called on any thread. */
-  private CompletionStage<PipelinedConnection> open(Endpoint target, Attempt attempt) {
+  private CompletionStage<PipelinedConnection> open(Endpoint target, ConnectAttempt attempt) {
     if (client == null) {
       return monitors.connect(target, attempt);
     }
@@ -135,7 +135,7 @@ final class PrimaryConnector {
   }
 
   private CompletionStage<PipelinedConnection> afterFailure(
-      Throwable failureByName, long term, Attempt attempt) {
+      Throwable failureByName, long term, ConnectAttempt attempt) {
     PrimaryPolicy policy = tracker.policy();
     if (policy.term() == term
         && policy.decision() instanceof Decision.Use use
@@ -147,7 +147,7 @@ final class PrimaryConnector {
   }
 
   private CompletionStage<PipelinedConnection> connectToAddress(
-      Endpoint endpoint, long term, Attempt attempt) {
+      Endpoint endpoint, long term, ConnectAttempt attempt) {
     return monitors
         .connect(endpoint, attempt)
         .thenCompose(connection -> admit(connection, endpoint, term))

@@ -3,7 +3,7 @@ package io.monolock.redis.primary;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
-import io.monolock.redis.connection.ConnectionFactory.Attempt;
+import io.monolock.redis.connection.ConnectionFactory.ConnectAttempt;
 import io.monolock.redis.connection.Connector;
 import io.monolock.redis.connection.PipelinedConnection;
 import io.monolock.redis.primary.policy.Decision;
@@ -42,7 +42,7 @@ final class PrimarySession implements PrimaryTracker.Listener {
   private final PrimaryTracker tracker;
   private final Monitors monitors;
   private final PrimaryConnector primary;
-  private final List<Request> requests = new ArrayList<>();
+  private final List<PendingConnection> requests = new ArrayList<>();
   private @Nullable CompletableFuture<Void> stopped;
   private boolean isInConflict;
   private boolean isTickScheduled;
@@ -84,8 +84,8 @@ final class PrimarySession implements PrimaryTracker.Listener {
             settings.clusterWarning);
   }
 
-  void open(Attempt attempt, CompletableFuture<PipelinedConnection> result) {
-    requests.add(new Request(attempt, result));
+  void open(ConnectAttempt attempt, CompletableFuture<PipelinedConnection> result) {
+    requests.add(new PendingConnection(attempt, result));
     onDecision();
   }
 
@@ -161,8 +161,8 @@ final class PrimarySession implements PrimaryTracker.Listener {
   }
 
   /** A request for one data connection. It starts over when the primary changes meanwhile. */
-  private final class Request {
-    private final Attempt attempt;
+  private final class PendingConnection {
+    private final ConnectAttempt attempt;
     private final CompletableFuture<PipelinedConnection> result;
     private final long createdAt = System.nanoTime();
 
@@ -173,7 +173,7 @@ final class PrimarySession implements PrimaryTracker.Listener {
     private @Nullable CompletableFuture<Void> check;
     private boolean isOver;
 
-    Request(Attempt attempt, CompletableFuture<PipelinedConnection> result) {
+    PendingConnection(ConnectAttempt attempt, CompletableFuture<PipelinedConnection> result) {
       this.attempt = attempt;
       this.result = result;
     }

@@ -54,7 +54,7 @@ public final class JobRun {
   private final long storeDeadline;
 
   private volatile boolean isFirstWait;
-  private volatile Attempt attempt = new Attempt();
+  private volatile Execution attempt = new Execution();
 
   /**
    * Prepares a run without contacting the store.
@@ -94,7 +94,7 @@ public final class JobRun {
   public Mono<Boolean> admit() {
     return Mono.defer(
         () -> {
-          Attempt next = new Attempt();
+          Execution next = new Execution();
           attempt = next;
           return passes(obstacle()).doOnNext(passes -> next.isAdmitted = passes);
         });
@@ -110,7 +110,7 @@ public final class JobRun {
     Retry whileUnavailable = Retry.from(errors -> errors.concatMap(it -> awaitStore(it.failure())));
     return Mono.deferContextual(
         scope -> {
-          Attempt current = attempt;
+          Execution current = attempt;
           return passes(
                   obstacle()
                       .retryWhen(whileUnavailable)
@@ -174,8 +174,8 @@ public final class JobRun {
         Mono.fromSupplier(() -> attempt),
         current -> begin().flatMapMany(begins -> begins ? work : Flux.<T>empty()),
         current -> current.end(null),
-        Attempt::end,
-        Attempt::cancel);
+        Execution::end,
+        Execution::cancel);
   }
 
   /** Makes one attempt with work that takes the lock around {@link #underLock}. */
@@ -241,7 +241,7 @@ public final class JobRun {
   }
 
   /** Orders the start of the work and its end, which a cancellation can bring first. */
-  private final class Attempt {
+  private final class Execution {
     private final Sinks.Empty<Void> ended = Sinks.empty();
     private volatile boolean isAdmitted;
     private boolean hasStarted;

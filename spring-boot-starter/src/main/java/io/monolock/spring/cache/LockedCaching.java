@@ -137,10 +137,11 @@ final class LockedCaching
       isFound = true;
     }
     if (!proxy.isFrozen()
-        && Stream.of(proxy.getAdvisors()).noneMatch(each -> each.getAdvice() instanceof Handover)) {
+        && Stream.of(proxy.getAdvisors())
+            .noneMatch(each -> each.getAdvice() instanceof OffEventLoop)) {
       proxy.addAdvisor(
           proxy.indexOf(cache) + 1,
-          new DefaultPointcutAdvisor(cache.getPointcut(), new Handover(this)));
+          new DefaultPointcutAdvisor(cache.getPointcut(), new OffEventLoop(this)));
     }
   }
 
@@ -155,7 +156,7 @@ final class LockedCaching
   }
 
   /** Runs just inside the cache advice, which writes on the thread that delivers the result. */
-  private record Handover(LockedCaching caching) implements MethodInterceptor {
+  private record OffEventLoop(LockedCaching caching) implements MethodInterceptor {
 
     @Override
     public @Nullable Object invoke(MethodInvocation call) throws Throwable {

@@ -102,7 +102,7 @@ final class TransactionCall {
               locker ->
                   locker
                       .acquire(request.keys(), withRemainingWait(options))
-                      .doOnNext(this::allowHandover));
+                      .doOnNext(this::allowDetaching));
       T result =
           Internals.withLockFrom(
               blocking,
@@ -123,7 +123,7 @@ final class TransactionCall {
   }
 
   /** Lets a direct call's body keep its keys beyond the commit, as it can without a transaction. */
-  private void allowHandover(Lock lock) {
+  private void allowDetaching(Lock lock) {
     List<Lock> handles = handles();
     if (request.declaration() == null
         && participation.retention() != null

@@ -34,7 +34,7 @@ final class OutlastingExchange extends ServerWebExchangeDecorator {
     HttpHeaders copy = new HttpHeaders();
     exchange.getRequest().getHeaders().forEach(copy::addAll);
     this.headers = HttpHeaders.readOnlyHttpHeaders(copy);
-    this.request = new Request(exchange.getRequest());
+    this.request = new OutlastingRequest(exchange.getRequest());
     this.form = whole(MediaType.APPLICATION_FORM_URLENCODED_VALUE, exchange.getFormData());
     this.parts = whole("multipart/", exchange.getMultipartData());
   }
@@ -91,9 +91,9 @@ final class OutlastingExchange extends ServerWebExchangeDecorator {
     return parts;
   }
 
-  private final class Request extends ServerHttpRequestDecorator {
+  private final class OutlastingRequest extends ServerHttpRequestDecorator {
 
-    Request(ServerHttpRequest original) {
+    OutlastingRequest(ServerHttpRequest original) {
       super(original);
     }
 

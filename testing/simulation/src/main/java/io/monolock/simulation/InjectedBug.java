@@ -50,7 +50,7 @@ enum InjectedBug {
   /** A release that should keep the keys frees them. */
   KEPT_KEYS_ARE_FREED("KeepResult: true although the keys were not kept"),
   /** A release that keeps the keys is sent again later. */
-  KEEPING_IS_REPEATED("NoReleaseAfterHandOver: the giver releases again"),
+  KEEPING_IS_REPEATED("NoReleaseAfterDetach: the giver releases again"),
   /** Like {@link #KEEPING_IS_REPEATED}, until the receiver's keys have expired. */
   RECEIVED_LEASE_IS_SHORTENED("ValidLockIsStored: a valid lock with a supplied token"),
   /** A single attempt completes empty after a store error. */

@@ -54,7 +54,7 @@ enum Operation implements Caller.Action {
         context.replaceProcess();
       }),
   /** Acquires a lock, and passes it to a caller in any process. */
-  HAND_OVER(4, HandOver::start);
+  DETACH(4, Detach::start);
 
   private final int weight;
 

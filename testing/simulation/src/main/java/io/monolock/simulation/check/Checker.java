@@ -112,7 +112,7 @@ public final class Checker implements StoreListener {
       new HoldAtLeast(checker),
       new ReleaseResult(checker),
       new KeepResult(checker),
-      new NoReleaseAfterHandOver(checker),
+      new NoReleaseAfterDetach(checker),
       new BusyResult(checker),
       new TimelyNotification(checker),
       new BodyResult(checker),
@@ -326,17 +326,17 @@ public final class Checker implements StoreListener {
       handle.releaseRequestedAt = world.now();
       handle.wasValidAtRelease = handle.isValid();
     }
-    if (!handle.isHandedOver) {
+    if (!handle.isDetached) {
       handle.history.releaseRequested = true;
       handle.history.releasedIn.add(handle.instance());
     }
   }
 
   /** Records that a caller passes its token on, because {@code releaseAndKeepFor} emitted true. */
-  public void handedOver(Handle handle) {
-    coverage.reached(State.HANDED_OVER);
-    world.trace(handle.instance(), () -> "hands over " + handle);
-    handle.history.handedOver(world.now());
+  public void detached(Handle handle) {
+    coverage.reached(State.DETACHED);
+    world.trace(handle.instance(), () -> "detaches " + handle);
+    handle.history.detached(world.now());
   }
 
   /** Records the start of a body. */
@@ -507,7 +507,7 @@ public final class Checker implements StoreListener {
     coverage.reached(State.EXECUTED_LATE);
     if (command.kind() == Command.Kind.RELEASE || command.kind() == Command.Kind.TRANSFER) {
       TokenHistory history = history(command.token());
-      history.releasedLate |= history.handedOverAt < 0;
+      history.releasedLate |= history.detachedAt < 0;
     }
   }
 

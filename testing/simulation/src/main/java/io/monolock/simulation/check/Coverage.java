@@ -31,7 +31,7 @@ public final class Coverage {
     GRANT_ABANDONED,
     STORE_FAILED,
     ATTACHED,
-    HANDED_OVER,
+    DETACHED,
     FORCE_RELEASED,
     CLOSED_WITH_WAITERS,
     DATA_LOST,

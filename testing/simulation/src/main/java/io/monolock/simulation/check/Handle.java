@@ -46,7 +46,7 @@ public final class Handle {
   long keepFor;
 
   /** Whether its token was passed on, after which it excuses nothing. */
-  boolean isHandedOver;
+  boolean isDetached;
 
   /** When it was first seen to be invalid; 0 until then. */
   long invalidSince;
@@ -127,7 +127,7 @@ public final class Handle {
   }
 
   private boolean isClosingInOtherInstanceThan(Handle other) {
-    return !isHandedOver && call.instance.isClosing() && !call.instance.equals(other.call.instance);
+    return !isDetached && call.instance.isClosing() && !call.instance.equals(other.call.instance);
   }
 
   @Override

@@ -22,15 +22,15 @@ final class NoExtensionAfterEnd extends Invariant {
         && history.attaching == 0
         && !history.isTokenSupplied
         && !mayAwaitEarlierReply(history)
-        && !completesHandOver(command, history)
+        && !completesDetach(command, history)
         && !mayAwaitAnotherSlot(command)
         && !hasJustLostAnotherSlot(history)) {
       violated("an ended handle is extended", command.token(), command.toString());
     }
   }
 
-  /** A member that has missed a handover gets an extension for the rest of its time. */
-  private boolean completesHandOver(Command command, TokenHistory history) {
+  /** A member that has missed a detaching release gets an extension for the rest of its time. */
+  private boolean completesDetach(Command command, TokenHistory history) {
     return checker.servers.size() > 1
         && command.time().toNanos() <= checker.keptForReceiver(history);
   }

@@ -190,7 +190,7 @@ final class NoLeaks extends Invariant {
   }
 
   /**
-   * After a handover, nothing undoes a delayed command or makes up for a member's missed release.
+   * After detaching, nothing undoes a delayed command or makes up for a member's missed release.
    */
   private boolean isLeftToReceiver(Server server, SimulatedProcess process, TokenHistory history) {
     return checker.keptForReceiver(history) > 0

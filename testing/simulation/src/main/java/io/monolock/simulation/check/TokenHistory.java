@@ -54,11 +54,11 @@ final class TokenHistory {
   /** The instances in which one of its handles was released. */
   final Set<Instance> releasedIn = new LinkedHashSet<>();
 
-  /** When it was last handed over; negative if never. */
-  long handedOverAt = -1;
+  /** When it was last detached; negative if never. */
+  long detachedAt = -1;
 
   /**
-   * The value of {@link #handedOverAt} when each release was sent. Equal commands are different
+   * The value of {@link #detachedAt} when each release was sent. Equal commands are different
    * releases.
    */
   private final IdentityHashMap<Command, Long> releases = new IdentityHashMap<>();
@@ -110,28 +110,27 @@ final class TokenHistory {
   void freed(Server server, Command command, long now) {
     freedAt.put(server, now);
     freedLast.put(server, command.keys());
-    if (handedOverAt < 0) {
+    if (detachedAt < 0) {
       freedBy.add(command.process());
-    } else if (wasSentBeforeHandOver(command)) {
+    } else if (wasSentBeforeDetach(command)) {
       // It can do harm only by deleting the keys, or by following the receiver's extension.
-      releasedLate |=
-          command.time().isZero() || writtenAt.getOrDefault(server, -1L) >= handedOverAt;
+      releasedLate |= command.time().isZero() || writtenAt.getOrDefault(server, -1L) >= detachedAt;
     }
   }
 
   void releaseSent(Command command, long now) {
     releaseSentAt = now;
-    releases.put(command, handedOverAt);
+    releases.put(command, detachedAt);
   }
 
-  private boolean wasSentBeforeHandOver(Command release) {
-    return releases.getOrDefault(release, -1L) < handedOverAt;
+  private boolean wasSentBeforeDetach(Command release) {
+    return releases.getOrDefault(release, -1L) < detachedAt;
   }
 
   /** Forgets the releases so far, so that they excuse nothing that happens to the receiver. */
-  void handedOver(long now) {
-    handedOverAt = now;
-    handles.forEach(handle -> handle.isHandedOver = true);
+  void detached(long now) {
+    detachedAt = now;
+    handles.forEach(handle -> handle.isDetached = true);
     releaseRequested = false;
     releasedLate = false;
     releasedIn.clear();

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * While a handle is valid, its keys hold its token on a majority of the servers, unless those have
- * lost data or a caller has released the token explicitly. A release before a handover does not
+ * lost data or a caller has released the token explicitly. A release before detaching does not
  * count.
  */
 final class ValidLockIsStored extends Invariant {

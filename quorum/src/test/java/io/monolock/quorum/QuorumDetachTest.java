@@ -19,8 +19,11 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** A member that lags behind a handover never gets a release that shortens the receiver's lease. */
-class QuorumHandOverTest {
+/**
+ * A member that lags behind a detaching release never gets a release that shortens the receiver's
+ * lease.
+ */
+class QuorumDetachTest {
 
   private final VirtualQuorum quorum = new VirtualQuorum();
   private final TestMember lagging = quorum.member(3);
@@ -36,7 +39,7 @@ class QuorumHandOverTest {
     return quorum.runForOneSecond(locker().acquire("a", LockOptions.of(TTL))).value();
   }
 
-  private String handOver(Lock lock, Duration time) {
+  private String detach(Lock lock, Duration time) {
     String token = lock.token();
     var kept = quorum.run(lock.releaseAndKeepFor(time));
     if (kept.isPending()) {
@@ -48,7 +51,7 @@ class QuorumHandOverTest {
   }
 
   private void assertReceiverKeepsAllMembers(Lock given) {
-    String token = handOver(given, ofSeconds(3));
+    String token = detach(given, ofSeconds(3));
     quorum.run(locker().attach(given.keys(), token, LockOptions.of(ofHours(1))));
     quorum.advanceTime(ofMinutes(1));
     assertThat(quorum.membersHolding(token)).containsExactly(1, 2, 3);
@@ -108,7 +111,7 @@ class QuorumHandOverTest {
     Lock lock = acquire();
     lagging.is(down());
 
-    String token = handOver(lock, ofMinutes(10));
+    String token = detach(lock, ofMinutes(10));
     quorum.advanceTime(ofMinutes(9));
 
     assertThat(quorum.membersHolding(token)).containsExactly(1, 2, 3);
@@ -137,7 +140,7 @@ class QuorumHandOverTest {
     lagging.is(down());
     quorum.run(both.release());
 
-    handOver(quorum.runForOneSecond(locker.acquire("b", sameToken)).value(), ofMinutes(1));
+    detach(quorum.runForOneSecond(locker.acquire("b", sameToken)).value(), ofMinutes(1));
     quorum.advanceTime(ofSeconds(3));
 
     assertThat(quorum.freeMembers()).containsExactly(1, 2, 3);

@@ -10,9 +10,9 @@ import java.time.Duration;
  * {@code releaseAndKeepFor}, and only then lets the receiver attach. No other caller learns the
  * token.
  */
-final class HandOver {
+final class Detach {
 
-  private HandOver() {}
+  private Detach() {}
 
   static void start(OperationContext giver) {
     CallOptions drawn = giver.callOptions();
@@ -38,7 +38,7 @@ final class HandOver {
         giver.releaseAndKeepFor(handle, time).retry(random.below(3)),
         kept -> {
           if (kept) {
-            giver.checker().handedOver(handle);
+            giver.checker().detached(handle);
             giver.inAnyProcess(
                 random.duration(10_000, time.toNanos()),
                 receiver -> receive(receiver, handle, token));

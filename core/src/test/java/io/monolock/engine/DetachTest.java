@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Once {@code releaseAndKeepFor} has emitted true, the giver leaves the keys alone. */
-class HandOverTest {
+class DetachTest {
 
   private static final LockOptions OPTIONS = LockOptions.of(ofSeconds(30));
   private static final String TOKEN = "t".repeat(22);
@@ -43,7 +43,7 @@ class HandOverTest {
     return call.value();
   }
 
-  private Lock handOver(Lock lock, LockOptions options) {
+  private Lock detach(Lock lock, LockOptions options) {
     String token = lock.token();
     assertThat(env.get(lock.releaseAndKeepFor(ofSeconds(4)))).isTrue();
     return env.get(env.otherLocker().attach(lock.keys(), token, options.ttl(ofHours(1))));
@@ -57,14 +57,14 @@ class HandOverTest {
   @ParameterizedTest
   @MethodSource("options")
   void acquisitionInDoubtCausesNoFurtherRelease(LockOptions options) {
-    assertKeepsItsLease(handOver(acquireAfter(replyLost(), options), options));
+    assertKeepsItsLease(detach(acquireAfter(replyLost(), options), options));
   }
 
   @ParameterizedTest
   @MethodSource("options")
   void lateGrantCausesNoFurtherRelease(LockOptions options) {
     HeldBack firstGrant = HeldBack.reply();
-    Lock received = handOver(acquireAfter(firstGrant, options), options);
+    Lock received = detach(acquireAfter(firstGrant, options), options);
 
     firstGrant.letThrough();
 
@@ -77,7 +77,7 @@ class HandOverTest {
     LockOptions sameToken = OPTIONS.token(earlier.token());
     env.get(earlier.release());
 
-    assertKeepsItsLease(handOver(env.get(env.locker.acquire("a", sameToken)), OPTIONS));
+    assertKeepsItsLease(detach(env.get(env.locker.acquire("a", sameToken)), OPTIONS));
   }
 
   @Test
@@ -85,7 +85,7 @@ class HandOverTest {
     Lock earlier = acquireAfter(replyLost(), OPTIONS);
     LockOptions sameToken = OPTIONS.token(earlier.token());
     env.get(earlier.release());
-    handOver(env.get(env.locker.acquire("b", sameToken)), OPTIONS);
+    detach(env.get(env.locker.acquire("b", sameToken)), OPTIONS);
 
     env.get(env.otherLocker().acquire("a", sameToken)); // stands for the delayed acquisition
     env.advanceTime(ofSeconds(2));
@@ -157,7 +157,7 @@ class HandOverTest {
     env.advanceTime(ofSeconds(5));
     LockOptions sameToken = OPTIONS.token(call.value().token());
     env.get(call.value().release());
-    Lock received = handOver(env.get(env.locker.acquire("a", sameToken)), OPTIONS);
+    Lock received = detach(env.get(env.locker.acquire("a", sameToken)), OPTIONS);
 
     env.get(env.otherLocker().acquire("b", sameToken)); // stands for the delayed acquisition
     env.advanceTime(ofSeconds(2));

@@ -3,10 +3,10 @@ package io.monolock.simulation.check;
 
 import io.monolock.simulation.world.Command;
 
-/** After a handover, only a process that has received the token since then releases it. */
-final class NoReleaseAfterHandOver extends Invariant {
+/** After detaching, only a process that has received the token since then releases it. */
+final class NoReleaseAfterDetach extends Invariant {
 
-  NoReleaseAfterHandOver(Checker checker) {
+  NoReleaseAfterDetach(Checker checker) {
     super(checker);
   }
 
@@ -14,8 +14,8 @@ final class NoReleaseAfterHandOver extends Invariant {
   void sent(Command command) {
     TokenHistory history = checker.history(command.token());
     if ((command.kind() == Command.Kind.RELEASE || command.kind() == Command.Kind.TRANSFER)
-        && history.handedOverAt >= 0
-        && !isFromReceiver(command, history.handedOverAt)) {
+        && history.detachedAt >= 0
+        && !isFromReceiver(command, history.detachedAt)) {
       violated(
           "the giver releases again" + checker.settings.kind(),
           command.token(),
@@ -23,12 +23,12 @@ final class NoReleaseAfterHandOver extends Invariant {
     }
   }
 
-  private boolean isFromReceiver(Command command, long handedOverAt) {
+  private boolean isFromReceiver(Command command, long detachedAt) {
     return checker.calls.stream()
         .anyMatch(
             call ->
                 call.kind == Call.Kind.ATTACH
-                    && call.requestedAt > handedOverAt
+                    && call.requestedAt > detachedAt
                     && call.instance.process() == command.process()
                     && call.options.token().orElseThrow().equals(command.token()));
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.monolock.docs.handover;
+package io.monolock.docs.detach;
 
 import static io.monolock.redis.Lockers.LIMIT;
 import static io.monolock.redis.Lockers.get;
@@ -49,13 +49,13 @@ class Snippets {
       locker = lockers.over(RedisLockStore.create(url), LIMIT);
     }
 
-    Mono<String> handOver(Lock lock) {
+    Mono<String> detach(Lock lock) {
       String token = lock.token();
       return lock.releaseAndKeepFor(Duration.ofMinutes(10)).mapNotNull(kept -> kept ? token : null);
     }
 
     Mono<String> hold(String seat) {
-      return locker.tryWithLock("seat:" + seat, lock -> failIfSold(seat).then(handOver(lock)));
+      return locker.tryWithLock("seat:" + seat, lock -> failIfSold(seat).then(detach(lock)));
     }
 
     Mono<Ticket> buy(String seat, String token) {
@@ -94,7 +94,7 @@ class Snippets {
 
   @Test
   void receiverKeepsItsLeaseWhenTheSenderShutsDown() {
-    assertReceiverKeepsItsLease(get(old.locker.withLock("job", old::handOver)));
+    assertReceiverKeepsItsLease(get(old.locker.withLock("job", old::detach)));
   }
 
   @Test
@@ -102,7 +102,7 @@ class Snippets {
     get(old.hold("loads the scripts"));
     Lock lock = get(old.locker.acquire("job", ONE_HOUR));
     proxy.dropReplies(true);
-    CompletableFuture<String> token = old.handOver(lock).toFuture();
+    CompletableFuture<String> token = old.detach(lock).toFuture();
     await().until(() -> secondsLeft("job") <= 600);
     server.command("EXPIRE", "job", "3600"); // As if a receiver had attached too early.
     assertThat(token).isNotDone();
@@ -122,7 +122,7 @@ class Snippets {
     proxy.refuse();
     proxy.cut();
 
-    assertThatThrownBy(() -> get(old.handOver(lock))).isInstanceOf(LockStoreException.class);
+    assertThatThrownBy(() -> get(old.detach(lock))).isInstanceOf(LockStoreException.class);
     assertThat(secondsLeft("job")).isGreaterThan(3_000);
 
     proxy.accept();
@@ -134,7 +134,7 @@ class Snippets {
     Lock lock = get(old.locker.acquire("job", ONE_HOUR));
     server.command("DEL", "job");
 
-    assertThat(get(old.handOver(lock))).isNull();
+    assertThat(get(old.detach(lock))).isNull();
   }
 
   @Test
