@@ -301,11 +301,8 @@ class AbandonedAcquireTest {
     }
 
     @Test
-    void failedRepeatedReleaseIsNotRetriedIfTokenWasRead() {
+    void failedRepeatedReleaseIsRetriedAlthoughTokenWasRead() {
       releaseBeforeDelayedAcquisitionAndOutage(lock -> assertThat(lock.token()).isNotEmpty());
-      assertThat(isFree(env)).isFalse();
-
-      env.advanceTime(TTL);
       assertThat(isFree(env)).isTrue();
     }
 

@@ -117,12 +117,12 @@ class DelayedCommandTest {
   }
 
   @Test
-  void extensionInDoubtDoesNotReleaseTokenUsedByOtherLocker() {
+  void extensionInDoubtDoesNotReleaseDetachedKey() {
     Lock lock = env.get(env.locker.acquire("a", JOB));
     String token = lock.token();
     env.store.next(EXTEND, ScriptedStore.replyLost());
     env.run(lock.extend(JOB.ttl()));
-    env.get(lock.release());
+    env.get(lock.releaseAndKeepFor(JOB.holdAtLeast()));
     env.get(env.otherLocker().acquire("a", OPTIONS.token(token)));
 
     env.advanceTime(Duration.ofSeconds(11));

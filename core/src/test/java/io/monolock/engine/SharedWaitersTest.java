@@ -16,7 +16,6 @@ import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
-import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.memory.InMemoryLockStore;
 import io.monolock.store.InVirtualTime.SignalProbe;
 import io.monolock.store.StoreProblem.Reason;
@@ -566,8 +565,7 @@ class SharedWaitersTest {
 
     @Test
     void sharedLockIsRejectedAtAssemblyByExclusiveOnlyStore() {
-      ReactiveLocker locker =
-          ReactiveLocker.create(new DelegatingLockStore(InMemoryLockStore.create()) {});
+      ReactiveLocker locker = ReactiveLocker.create(new MinimalStore(InMemoryLockStore.create()));
 
       assertThatIllegalArgumentException()
           .isThrownBy(() -> locker.acquire("a", SHARED))

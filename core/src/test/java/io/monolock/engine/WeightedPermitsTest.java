@@ -8,7 +8,6 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
 import io.monolock.ReactiveLocker;
-import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.InVirtualTime;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
@@ -62,7 +61,7 @@ class WeightedPermitsTest extends InVirtualTime {
 
   @Test
   void weightIsRejectedIfStoreDoesNotSupportIt() {
-    class WithoutWeights extends DelegatingLockStore {
+    class WithoutWeights extends MinimalStore {
       WithoutWeights(LockStore store) {
         super(store);
       }

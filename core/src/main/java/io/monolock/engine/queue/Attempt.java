@@ -265,7 +265,7 @@ final class Attempt extends LeaseCommand<Grant> {
    */
   @Override
   protected boolean mayBeOvertaken() {
-    return isOverdue() && !waiter.isBoundToToken();
+    return (isOverdue() || hasFailed) && !waiter.isBoundToToken();
   }
 
   @Override
