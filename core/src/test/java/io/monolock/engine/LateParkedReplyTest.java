@@ -7,6 +7,7 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
 import io.monolock.memory.InMemoryLockStore;
+import io.monolock.store.AcquireRequest;
 import io.monolock.store.Grant;
 import io.monolock.store.LockStore;
 import java.lang.reflect.Proxy;
@@ -47,7 +48,7 @@ class LateParkedReplyTest {
               if (method.getName().equals("leave")) {
                 departedTokens.add(args[1]);
               } else if (method.getName().equals("park")) {
-                parkedTokens.add(args[1]);
+                parkedTokens.add(((AcquireRequest) args[0]).token());
                 Sinks.One<Grant> reply = Sinks.one();
                 parked.add(reply);
                 return reply.asMono();
