@@ -3,6 +3,7 @@ package io.monolock.chaos;
 
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
+import io.monolock.store.ReleaseRequest;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -33,7 +34,7 @@ final class ReleaseWithoutToken implements InvocationHandler {
   @Override
   public Object invoke(Object proxy, Method method, Object[] args) throws Throwable {
     return switch (method.getName()) {
-      case "release" -> forceRelease((LockKeys) args[0]);
+      case "release" -> forceRelease(((ReleaseRequest) args[0]).keys());
       case "transfer" -> InvocationHandler.invokeDefault(proxy, method, args);
       default -> invoke(method, args);
     };
