@@ -56,6 +56,7 @@ final class Call implements Subscription, PartSequence.Caller {
   private final LockStore store;
   private final Executor callbacks;
   private final boolean singleAttempt;
+  private final boolean awaitsOwnReleases;
   private final boolean emptyIfBusy;
   private final Function<Hold, Lock> handleFactory;
   private final CoreSubscriber<? super Lock> subscriber;
@@ -95,6 +96,21 @@ final class Call implements Subscription, PartSequence.Caller {
     EnclosingLocks around = EnclosingLocks.of(acquisition.context());
     this.priority =
         singleAttempt || (around != null && around.isHeld()) ? Priority.HIGH : Priority.NORMAL;
+    this.awaitsOwnReleases = singleAttempt && (around == null || !isInsideOwnLock());
+  }
+
+  /** Must not run under the engine lock. */
+  private boolean isInsideOwnLock() {
+    return LockMode.of(acquisition.options()) != LockMode.PERMIT
+        && EnclosingScope.holdsAny(acquisition.context(), engine.store(), keys().asSet());
+  }
+
+  /**
+   * Returns whether a refusal is checked again after the releases that this locker has begun. That
+   * of an enclosing scope would wait for this call.
+   */
+  boolean awaitsOwnReleases() {
+    return awaitsOwnReleases;
   }
 
   @Override
@@ -399,9 +415,7 @@ final class Call implements Subscription, PartSequence.Caller {
    */
   private LockNotAcquiredException explain(LockNotAcquiredException timeout) {
     LockNotAcquiredException explained = EnclosingScope.explain(timeout, acquisition.context());
-    if (!isSingleAttempt()
-        && LockMode.of(acquisition.options()) != LockMode.PERMIT
-        && EnclosingScope.holdsAny(acquisition.context(), engine.store(), timeout.keys())) {
+    if (!isSingleAttempt() && isInsideOwnLock()) {
       engine.lock().run(() -> engine.warnings().waitedForOwnScope(explained));
     }
     return explained;

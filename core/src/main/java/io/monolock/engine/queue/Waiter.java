@@ -65,7 +65,7 @@ final class Waiter implements PartSequence.PartWait {
     this.call = call;
     this.acquisition = acquisition;
     this.requestedAt = engine.now();
-    if (call.isSingleAttempt()) {
+    if (call.awaitsOwnReleases()) {
       earlierReleases = queues.leases().pendingReleases().mark(acquisition.keys());
     }
   }
