@@ -54,7 +54,7 @@ class KeyPrefixTest {
     Lock lock = get(locker.acquire(List.of("order:1", "order:2"), OPTIONS.fenced(true)));
 
     assertThat(lock.keys()).containsExactly("order:1", "order:2");
-    get(store.locks.declareNew());
+    get(store.locks.memberOperations().declareNew());
     assertThat(keys(server))
         .containsExactlyInAnyOrder(
             "order:1",

@@ -126,7 +126,7 @@ class LeastPrivilegeTest extends RedisStoreTestBase {
     return List.of(
         store.acquire(new AcquireRequest(AB, ALICE, "", LONG, true)),
         store.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true)).flatMap(Transfer::grant),
-        store.locks.raiseFence(AB, BOB, 1),
+        store.locks.memberOperations().raiseFence(AB, BOB, 1),
         store.release(new ReleaseRequest(AB, BOB, Duration.ZERO)));
   }
 

@@ -105,7 +105,7 @@ abstract class RedisStoreTestBase {
         store
             .transfer(BOB, new AcquireRequest(keys, ALICE, "", LONG, true))
             .flatMap(Transfer::grant),
-        store.locks.raiseFence(keys, ALICE, 1),
+        store.locks.memberOperations().raiseFence(keys, ALICE, 1),
         store.release(new ReleaseRequest(keys, ALICE, LONG)),
         store.release(new ReleaseRequest(keys, ALICE, Duration.ZERO)),
         store.forceRelease(keys.asList().get(0)));

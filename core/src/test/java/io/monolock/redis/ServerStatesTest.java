@@ -133,7 +133,7 @@ class ServerStatesTest extends RedisStoreTestBase {
     assertThat(
             result(store.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true))).released())
         .isTrue();
-    assertThat(result(store.locks.raiseFence(AB, BOB, 1))).isTrue();
+    assertThat(result(store.locks.memberOperations().raiseFence(AB, BOB, 1))).isTrue();
 
     assertThat(result(store.release(new ReleaseRequest(AB, BOB, Duration.ZERO)))).isTrue();
     for (boolean fenced : new boolean[] {false, true}) {
@@ -187,7 +187,7 @@ class ServerStatesTest extends RedisStoreTestBase {
         .isInstanceOf(Busy.class);
     assertThat(afterFlush(flushedStore.extend(new ExtendRequest(AB, ALICE, LONG)))).isTrue();
     assertThat(afterFlush(flushedStore.remaining(AB, ALICE))).isPositive();
-    assertThat(afterFlush(flushedStore.locks.raiseFence(AB, ALICE, 1))).isTrue();
+    assertThat(afterFlush(flushedStore.locks.memberOperations().raiseFence(AB, ALICE, 1))).isTrue();
     assertThat(
             afterFlush(flushedStore.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true)))
                 .released())

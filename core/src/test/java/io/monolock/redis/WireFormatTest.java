@@ -198,7 +198,8 @@ class WireFormatTest extends RedisStoreTestBase {
     acquire(store, AB, ALICE);
     assertThat(failure(store.transfer(ALICE, new AcquireRequest(AB, BOB, "", LONG, true))).reason())
         .isEqualTo(Reason.MISUSE);
-    assertThat(failure(store.locks.raiseFence(AB, ALICE, 5)).reason()).isEqualTo(Reason.MISUSE);
+    assertThat(failure(store.locks.memberOperations().raiseFence(AB, ALICE, 5)).reason())
+        .isEqualTo(Reason.MISUSE);
     assertThat(server.commandAsLong("EXISTS", "lock:a:fence")).isZero();
   }
 

@@ -2,6 +2,7 @@
 package io.monolock.quorum;
 
 import io.monolock.store.LockStore;
+import io.monolock.store.QuorumMember;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -36,12 +37,19 @@ final class Lockstep {
   }
 
   private static LockStore decorate(LockStore store, Function<Mono<?>, Mono<?>> decorator) {
+    return decorate(LockStore.class, store, decorator);
+  }
+
+  private static <T> T decorate(Class<T> type, T store, Function<Mono<?>, Mono<?>> decorator) {
     InvocationHandler handler =
         (proxy, method, arguments) -> {
           try {
             Object result = method.invoke(store, arguments);
             if (result instanceof LockStore view) {
               return decorate(view, decorator);
+            }
+            if (result instanceof QuorumMember member) {
+              return decorate(QuorumMember.class, member, decorator);
             }
             if (result instanceof Flux<?> results && method.getName().equals("extendAll")) {
               return decorator.apply(results.collectList()).flatMapIterable(all -> (List<?>) all);
@@ -51,8 +59,6 @@ final class Lockstep {
             throw e.getCause();
           }
         };
-    return (LockStore)
-        Proxy.newProxyInstance(
-            LockStore.class.getClassLoader(), new Class<?>[] {LockStore.class}, handler);
+    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
   }
 }

@@ -45,7 +45,7 @@ import reactor.core.scheduler.Scheduler;
  * The lock operations of the Redis store, on any {@link ScriptTransport}. This class takes non-fair
  * exclusive locks; {@link FairLocks} and {@link SharedLocks} take the others.
  */
-public final class ScriptStore implements LockStore, QuorumMember {
+public final class ScriptStore implements LockStore {
   private static final GrantScripts GRANTS =
       GrantScripts.load("acquire", "transfer", ReplyType.INTEGER);
   private static final ExtensionBatches.Scripts EXTEND = ExtensionBatches.Scripts.load("extend");
@@ -242,13 +242,6 @@ public final class ScriptStore implements LockStore, QuorumMember {
   }
 
   @Override
-  public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
-    ScriptArgs args =
-        RAISE_FENCE.args().with("token", token).with("minimum", Long.toString(number));
-    return scripts.isDone(RAISE_FENCE, names(keys, true), args.toArray());
-  }
-
-  @Override
   public Mono<Holder> inspect(String key) {
     return inspection.holders(key, 1).next();
   }
@@ -266,12 +259,23 @@ public final class ScriptStore implements LockStore, QuorumMember {
   @Override
   public QuorumMember becomeMember() {
     scripts.becomeMember();
-    return this;
+    return memberOperations();
   }
 
-  @Override
-  public Mono<Void> declareNew() {
-    return scripts.list(INCARNATION, keyNames.of(LockKeys.of(MARKER))).then();
+  public QuorumMember memberOperations() {
+    return new QuorumMember() {
+      @Override
+      public Mono<Boolean> raiseFence(LockKeys keys, String token, long number) {
+        ScriptArgs args =
+            RAISE_FENCE.args().with("token", token).with("minimum", Long.toString(number));
+        return scripts.isDone(RAISE_FENCE, names(keys, true), args.toArray());
+      }
+
+      @Override
+      public Mono<Void> declareNew() {
+        return scripts.list(INCARNATION, keyNames.of(LockKeys.of(MARKER))).then();
+      }
+    };
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.monolock.spring.actuate;
 
 import io.monolock.spring.MonolockAutoConfiguration;
 import io.monolock.store.LockStore;
+import java.time.Duration;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
@@ -24,20 +25,21 @@ import org.springframework.core.env.Environment;
 @ConditionalOnClass({ReactiveHealthIndicator.class, ConditionalOnEnabledHealthIndicator.class})
 @ConditionalOnBean(LockStore.class)
 @ConditionalOnEnabledHealthIndicator("monolock")
-public final class HealthAutoConfiguration
-    extends CompositeReactiveHealthContributorConfiguration<StoreHealthIndicator, LockStore> {
+public final class HealthAutoConfiguration {
 
-  /** Created by Spring. */
-  HealthAutoConfiguration(Environment environment, ConfigurableListableBeanFactory beans) {
-    super(
-        store ->
-            new StoreHealthIndicator(
-                new StoreHealthCheck(store, StoreHealthCheck.commandTimeout(environment), beans)));
-  }
+  /** Created by Spring. An argument would make it look up beans by type before they are due. */
+  HealthAutoConfiguration() {}
 
   @Bean
   @ConditionalOnMissingBean(name = {"monolockHealthIndicator", "monolockHealthContributor"})
-  ReactiveHealthContributor monolockHealthContributor(ConfigurableListableBeanFactory beans) {
-    return createContributor(beans, LockStore.class);
+  ReactiveHealthContributor monolockHealthContributor(
+      ConfigurableListableBeanFactory beans, Environment environment) {
+    Duration timeout = StoreHealthCheck.commandTimeout(environment);
+    return new CompositeReactiveHealthContributorConfiguration<StoreHealthIndicator, LockStore>(
+        store -> new StoreHealthIndicator(new StoreHealthCheck(store, timeout, beans))) {
+      ReactiveHealthContributor forAllStores() {
+        return createContributor(beans, LockStore.class);
+      }
+    }.forAllStores();
   }
 }

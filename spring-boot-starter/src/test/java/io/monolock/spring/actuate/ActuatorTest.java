@@ -285,8 +285,7 @@ class ActuatorTest {
         };
 
     runner
-        .withBean(LockStore.class, () -> full)
-        .withPropertyValues("monolock.store=redis")
+        .withBean("full", LockStore.class, () -> full, bean -> bean.setPrimary(true))
         .run(
             context -> {
               context

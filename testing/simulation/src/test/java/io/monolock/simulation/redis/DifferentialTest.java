@@ -11,7 +11,6 @@ import io.monolock.store.ExtendRequest;
 import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.Mode;
-import io.monolock.store.QuorumMember;
 import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.Transfer;
@@ -94,7 +93,10 @@ class DifferentialTest {
           view.transfer(token, new AcquireRequest(keys, next, "", ttl, fenced).withTurn(turn))
               .flatMap(Transfer::grant);
       case 8, 9 -> view.leave(keys, token);
-      case 10 -> ((QuorumMember) store).raiseFence(keys, token, random.nextLong(1L << 52));
+      case 10 ->
+          ((ScriptStore) store)
+              .memberOperations()
+              .raiseFence(keys, token, random.nextLong(1L << 52));
       case 11 -> view.holders(key).collectList();
       case 12 -> view.forceRelease(key);
       case 13 -> view.park(new AcquireRequest(keys, token, "", ttl, fenced));
