@@ -91,7 +91,7 @@ class AcquisitionLogTest {
   }
 
   @Test
-  void slowConnectIsReportedAfterTenSeconds() {
+  void slowConnectIsReportedOnlyOnceTheCallerGivesUp() {
     StoreFailure connecting =
         new StoreFailure(Reason.UNAVAILABLE, true, "not ready", null).whileConnecting();
     env.store.always(
@@ -103,7 +103,7 @@ class AcquisitionLogTest {
           }
         });
 
-    env.run(env.locker.acquire("a", OPTIONS.waitAtMost(ofMinutes(1))));
+    env.run(env.locker.acquire("a", OPTIONS.waitAtMost(ofSeconds(10))));
     env.advanceTime(ofSeconds(9));
     assertThat(warnings()).isEmpty();
     assertThat(health()).isEmpty();
@@ -111,6 +111,19 @@ class AcquisitionLogTest {
 
     assertThat(warnings()).hasSize(1);
     assertThat(health()).hasSize(1);
+  }
+
+  @Test
+  void grantToWaiterEndsItsOwnFailure() {
+    env.get(env.otherLocker().acquire("a", LockOptions.of(ofSeconds(3))));
+    env.store.next(ACQUIRE, fails(Reason.SERVER_STATE, true));
+
+    var call = env.run(env.locker.withLock("a", OPTIONS, Mono.just(1)));
+    env.advanceTime(ofSeconds(5));
+
+    assertThat(call.value()).isOne();
+    assertThat(recoveries()).hasSize(1);
+    assertThat(health()).isEmpty();
   }
 
   @Test

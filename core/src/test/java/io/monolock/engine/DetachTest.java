@@ -5,9 +5,11 @@ import static io.monolock.engine.ScriptedStore.StoreOperation.ACQUIRE;
 import static io.monolock.engine.ScriptedStore.StoreOperation.EXTEND;
 import static io.monolock.engine.ScriptedStore.StoreOperation.RELEASE;
 import static io.monolock.engine.ScriptedStore.delayedByBrokenConnection;
+import static io.monolock.engine.ScriptedStore.neverReplies;
 import static io.monolock.engine.ScriptedStore.replyLost;
 import static io.monolock.engine.ScriptedStore.succeeds;
 import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -16,6 +18,8 @@ import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
+import io.monolock.store.StoreFailure;
+import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
@@ -23,6 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import reactor.core.publisher.Mono;
 
 /** Once {@code releaseAndKeepFor} has emitted true, the giver leaves the keys alone. */
 class DetachTest {
@@ -164,6 +169,43 @@ class DetachTest {
 
     assertThat(env.isFree("b")).isTrue();
     assertThat(env.get(received.ttl())).isGreaterThan(ofMinutes(59));
+  }
+
+  @Test
+  void repeatedReleaseThatWasInFlightIsNotRetried() {
+    Lock earlier = acquireAfter(replyLost(), OPTIONS);
+    LockOptions sameToken = OPTIONS.token(earlier.token());
+    env.get(earlier.release());
+    env.store.next(RELEASE, neverReplies());
+    env.advanceTime(ofMillis(1_100));
+
+    assertKeepsItsLease(detach(env.get(env.locker.acquire("a", sameToken)), OPTIONS));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void lateOutcomeOfSuppliedTokenFreesOnlyTheOtherKey(boolean isWithheld) {
+    LockOptions options = LockOptions.of(ofSeconds(10)).token(TOKEN);
+    HeldBack late = HeldBack.reply();
+    StoreFailure withheld =
+        new StoreFailure(Reason.NOT_REPLICATED, true, "late", null).afterFreshGrant();
+    env.store.next(
+        ACQUIRE,
+        new CallOutcome() {
+          @Override
+          public <T> Mono<T> of(Mono<T> call) {
+            return isWithheld ? late.of(call).then(Mono.error(withheld)) : late.of(call);
+          }
+        });
+    env.run(env.locker.acquire(List.of("a", "b"), options)).cancel();
+    env.get(env.otherLocker().attach(List.of("a", "b"), TOKEN, OPTIONS));
+    env.advanceTime(ofSeconds(15));
+    Lock received = detach(env.get(env.locker.acquire("a", options)), OPTIONS);
+
+    late.letThrough();
+
+    assertThat(env.isFree("b")).isTrue();
+    assertKeepsItsLease(received);
   }
 
   @Test

@@ -176,6 +176,17 @@ class ConnectWarningTest {
   }
 
   @Test
+  @Tag("thorough")
+  void silenceIsLoggedAlthoughTheOnlyWaiterWasCancelled() {
+    var waiter = lockerOnSilentServer(patientStore()).acquire("a", WAITING).subscribe();
+    await().atMost(LIMIT).until(() -> proxy.accepted() > 2);
+
+    waiter.dispose();
+
+    await().atMost(LIMIT).untilAsserted(() -> assertThat(warnings()).hasSize(1));
+  }
+
+  @Test
   void timeoutDoesNotHideLaterError() {
     ReactiveLocker locker = lockerOnSilentServer(patientStore());
     timeOutWhileConnecting(locker);

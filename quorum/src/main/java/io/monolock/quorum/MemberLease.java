@@ -12,7 +12,6 @@ import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -114,13 +113,17 @@ final class MemberLease {
 
   private Mono<Boolean> send(PendingRelease release) {
     Duration keepFor = release.keepFor(member.settings.now());
-    Optional<LockKeys> own = release.keys.filter(key -> !lease.isDetached(key));
-    if (own.isPresent()) {
-      return store.release(new ReleaseRequest(own.get(), lease.token, keepFor));
-    }
-    return keepFor.isZero()
-        ? Mono.just(true)
-        : store.extend(new ExtendRequest(release.keys, lease.token, keepFor));
+    Mono<Boolean> extended =
+        release
+            .keys
+            .filter(key -> lease.isDetached(key) && !keepFor.isZero())
+            .map(keys -> store.extend(new ExtendRequest(keys, lease.token, keepFor)))
+            .orElse(Mono.just(true));
+    return release
+        .keys
+        .filter(key -> !lease.isDetached(key))
+        .map(keys -> extended.then(store.release(new ReleaseRequest(keys, lease.token, keepFor))))
+        .orElse(extended);
   }
 
   private void next() {

@@ -147,6 +147,22 @@ class QuorumDetachTest {
   }
 
   @Test
+  void memberThatMissedTheReleaseKeepsTheKeyThatStaysDetached() {
+    ReactiveLocker locker = locker();
+    Lock both =
+        quorum.runForOneSecond(locker.acquire(List.of("a", "b"), LockOptions.of(TTL))).value();
+    String token = both.token();
+    lagging.is(down());
+    quorum.runForOneSecond(both.releaseAndKeepFor(ofMinutes(10)));
+
+    quorum.runForOneSecond(locker.acquire("b", LockOptions.of(TTL).token(token)));
+    lagging.recover();
+    quorum.advanceTime(ofMinutes(9));
+
+    assertThat(quorum.membersHolding(token)).containsExactly(1, 2, 3);
+  }
+
+  @Test
   void releaseIsRetriedIfTheTokenWasNotRead() {
     Lock lock = acquire();
     lagging.is(down());

@@ -2,13 +2,13 @@
 package io.monolock.engine.lease;
 
 import io.monolock.LockOptions;
+import io.monolock.engine.lease.PendingCleanups.Cleanup;
 import io.monolock.engine.runtime.EngineContext;
 import io.monolock.engine.runtime.StoreCommand;
 import io.monolock.store.LockKeys;
 import io.monolock.store.ReleaseRequest;
 import io.monolock.store.StoreFailure;
 import java.time.Duration;
-import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import reactor.core.publisher.Mono;
@@ -29,8 +29,10 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
 
   private final EngineContext engine;
   private final Lease lease;
+  private final Cleanup cleanup;
   private final LockKeys keys;
   private final Duration keepFor;
+  private boolean isRetried;
 
   static void schedule(Lease lease, LockKeys keys, boolean afterMinimumHold) {
     LockOptions options = lease.lastAcquisition().options();
@@ -43,20 +45,21 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   }
 
   private static void sendAfter(Duration delay, Lease lease, LockKeys keys) {
-    EngineContext engine = lease.engine();
-    ScheduledRepeats repeats = lease.registry().repeats();
-    Set<String> due = repeats.add(lease.token(), keys);
-    engine
+    sendAfter(delay, lease, lease.registry().cleanups().open(lease.token(), keys));
+  }
+
+  private static void sendAfter(Duration delay, Lease lease, Cleanup cleanup) {
+    lease
+        .engine()
         .timers()
         .after(
             delay,
-            () -> {
-              repeats.remove(lease.token(), due);
-              if (!lease.isTokenInUse()) {
-                keys.filter(due::contains)
-                    .ifPresent(rest -> new RepeatedRelease(engine, lease, rest).start());
-              }
-            });
+            () ->
+                cleanup
+                    .keys()
+                    .filter(keys -> !lease.isTokenInUse())
+                    .ifPresentOrElse(
+                        keys -> new RepeatedRelease(lease, cleanup, keys).start(), cleanup::close));
   }
 
   private void start() {
@@ -64,9 +67,10 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
     startTimeout();
   }
 
-  private RepeatedRelease(EngineContext engine, Lease lease, LockKeys keys) {
-    super(engine, lease.lastAcquisition().context());
-    this.engine = engine;
+  private RepeatedRelease(Lease lease, Cleanup cleanup, LockKeys keys) {
+    super(lease.engine(), lease.lastAcquisition().context());
+    this.engine = lease.engine();
+    this.cleanup = cleanup;
     this.lease = lease;
     this.keys = keys;
     this.keepFor = lease.remainingMinimumHold(keys);
@@ -79,6 +83,9 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
 
   @Override
   protected void onResponse(Boolean owned) {
+    if (!isRetried) {
+      cleanup.close();
+    }
     if (owned) {
       lease.listener().onKeysFreed(keys, lease);
     }
@@ -88,7 +95,10 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   protected void onFailure(StoreFailure failure) {
     engine.lock().afterUnlock(() -> LOG.debug("Could not repeat the release of {}", keys, failure));
     if (failure.isTransient() && engine.now() < lease.latestExpiry()) {
-      sendAfter(DELAY, lease, keys);
+      isRetried = true;
+      sendAfter(DELAY, lease, cleanup);
+    } else {
+      cleanup.close();
     }
   }
 }

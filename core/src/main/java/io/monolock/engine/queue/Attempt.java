@@ -205,7 +205,7 @@ final class Attempt extends LeaseCommand<Grant> {
 
   /** Leaves a grant that no waiter takes to the lease's cleanup. */
   void onGrantUnused() {
-    lease().onGrantUnused(queue, waiter.acquisition(), waiter.call().isDelivered());
+    lease().onGrantUnused(this, queue, waiter.acquisition(), waiter.call().isDelivered());
   }
 
   /**
@@ -265,7 +265,7 @@ final class Attempt extends LeaseCommand<Grant> {
    */
   @Override
   protected boolean mayBeOvertaken() {
-    return (isOverdue() || hasFailed) && !waiter.isBoundToToken();
+    return isOverdue() && !waiter.isBoundToToken();
   }
 
   @Override
@@ -314,7 +314,9 @@ final class Attempt extends LeaseCommand<Grant> {
     if (response instanceof Grant.Busy) {
       return Response.REFUSAL;
     }
-    return isTransfer() || place.wasRefused() ? Response.GRANT_TO_WAITER : Response.GRANT;
+    return isTransfer() || (place.wasRefused() && !place.hasFailed())
+        ? Response.GRANT_TO_WAITER
+        : Response.GRANT;
   }
 
   @Override
@@ -329,7 +331,7 @@ final class Attempt extends LeaseCommand<Grant> {
   @Override
   protected void afterStoreFailure(StoreFailure failure) {
     if (failure.isAfterFreshGrant()) {
-      lease().onGrantWithheld(keys());
+      lease().onGrantWithheld(this);
     }
   }
 

@@ -2,7 +2,6 @@
 package io.monolock.engine.runtime;
 
 import static java.util.concurrent.TimeUnit.MINUTES;
-import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.monolock.ReactiveLocker;
 import io.monolock.store.LockKeys;
@@ -30,14 +29,11 @@ public final class AcquisitionLog {
   private static final Logger LOG = LoggerFactory.getLogger(ReactiveLocker.class);
   private static final long QUIET_PERIOD = MINUTES.toNanos(1);
 
-  /** Lettuce's default connect timeout. */
-  private static final long LONGEST_CONNECT = SECONDS.toNanos(10);
-
   /** What a response shows about the store. */
   public enum Response {
     /** The store is reachable. It may still reject every write. */
     REFUSAL,
-    /** A grant to a caller that was already waiting, which even a full server makes. */
+    /** A grant to a waiter that has not failed itself, which even a full server makes. */
     GRANT_TO_WAITER,
     GRANT;
 
@@ -85,15 +81,11 @@ public final class AcquisitionLog {
    * Logs the failure of an attempt that will be repeated, if it indicates an outage. A pending
    * connect is not yet an outage, because a cold start can be slow.
    *
-   * @param failingSince when the first of the attempts that have failed in a row was requested
    * @param mayRecover whether the next attempt will probably get a reply that this one has missed
    */
   public void onRetriedFailure(
-      LockKeys keys, String node, StoreFailure failure, long failingSince, boolean mayRecover) {
-    boolean isTooEarly =
-        failure.isConnecting()
-            ? timers.now() - failingSince < LONGEST_CONNECT
-            : mayRecover && !failure.isLogged();
+      LockKeys keys, String node, StoreFailure failure, boolean mayRecover) {
+    boolean isTooEarly = failure.isConnecting() || (mayRecover && !failure.isLogged());
     if (!isTooEarly || !Failures.isUnanswered(failure)) {
       onFailure(keys, node, failure);
     }
@@ -147,7 +139,8 @@ public final class AcquisitionLog {
     Set<Reason> ended = EnumSet.noneOf(Reason.class);
     incidents.forEach(
         (reason, incident) -> {
-          if (response.ends(reason) && incident.endsWithSuccess(now)) {
+          if ((response != Response.REFUSAL || response.ends(reason))
+              && incident.endsWithSuccess(now)) {
             ended.add(reason);
             endedAt.put(reason, now);
           }

@@ -74,6 +74,9 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
    */
   protected void onFinished(boolean inDoubt) {}
 
+  /** Called when the store has answered, however late, or the command was withdrawn. */
+  protected void onDone() {}
+
   /** Returns how long after the timeout a response is still expected. */
   protected Duration gracePeriod() {
     return Duration.ZERO;
@@ -197,6 +200,7 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
     state = State.DONE;
     engine.timers().cancel(timeout);
     timeout = null;
+    onDone();
     return previous;
   }
 

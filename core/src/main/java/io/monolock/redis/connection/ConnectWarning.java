@@ -53,15 +53,12 @@ public final class ConnectWarning {
             SharedTimer.execute(() -> outage.onFailure(ErrorMapping.ofConnecting(error)));
           }
         });
-    return (failure, isAcquisition) -> {
+    return failure -> {
       if (connection.value() != null) {
         return failure;
       }
       if (connection.hasFailed() || outage.isLogged) {
         return failure.logged();
-      }
-      if (isAcquisition) {
-        outage.isLeftToLocker = true;
       }
       String message = failure.getMessage() + "; still connecting to " + server.get();
       return new StoreFailure(failure.reason(), failure.isTransient(), message, failure.getCause())
@@ -72,10 +69,10 @@ public final class ConnectWarning {
   /** A request for a connection that is being watched. */
   public interface Pending {
 
-    Pending NONE = (failure, isAcquisition) -> failure;
+    Pending NONE = failure -> failure;
 
-    /** Marks the failure of a call that has got no connection, so that its cause is logged once. */
-    StoreFailure mark(StoreFailure failure, boolean isAcquisition);
+    /** Marks the failure of a call that has got no connection as logged, or as too early to log. */
+    StoreFailure mark(StoreFailure failure);
   }
 
   /** The requests since the last success. Only the thread of SharedTimer logs. */
@@ -83,13 +80,8 @@ public final class ConnectWarning {
     private final Set<Reason> reported = EnumSet.noneOf(Reason.class);
     private volatile boolean isLogged;
 
-    /** Whether an acquisition has failed because of the silence, which the locker then logs. */
-    private volatile boolean isLeftToLocker;
-
     void onLongSilence() {
-      if (!isLeftToLocker) {
-        onFailure(ErrorMapping.connectionNotReady(server.get()));
-      }
+      onFailure(ErrorMapping.connectionNotReady(server.get()));
     }
 
     void onFailure(StoreFailure failure) {

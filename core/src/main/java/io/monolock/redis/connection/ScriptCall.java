@@ -160,7 +160,7 @@ public final class ScriptCall<T> extends Mono<T> {
           end(
               ErrorMapping.isShutdown(failure)
                   ? described.logged()
-                  : route.connectRequest().mark(described, call.isGrant != null));
+                  : route.connectRequest().mark(described));
         }
       } else if (connection != null && state == IN_FLIGHT) {
         send(connection, false);
