@@ -3,7 +3,6 @@ package io.monolock.redis;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.monolock.store.Turn;
 import io.monolock.test.RedisServer;
 import java.io.IOException;
 import java.io.InputStream;
@@ -13,7 +12,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /** Runs the scripts of data format 2 on the key {@code lock:a}, as that version calls them. */
 record PreviousVersion(RedisServer server) {
@@ -67,14 +65,10 @@ record PreviousVersion(RedisServer server) {
         > 0;
   }
 
-  boolean acquire(
-      LockType type, String token, String metadata, boolean fenced, @Nullable Turn turn) {
+  boolean acquire(LockType type, String token, String metadata, boolean fenced) {
     String fence = fenced ? " :fence" : "";
     String permits = type == LockType.READER ? "0" : "" + type.permits;
-    String waited = turn == null ? "0" : "" + turn.waited().toMillis() * 1_000;
-    String[] args = {
-      token, metadata, TTL, fenced ? "1" : "0", "0", permits, waited, turn == null ? "0" : "1"
-    };
+    String[] args = {token, metadata, TTL, fenced ? "1" : "0", "0", permits, "0", "0"};
     return switch (type) {
       case PLAIN -> run("acquire", fence, args);
       case FAIR -> run("acquire_fair", " :shared :queue" + fence, args);
@@ -83,11 +77,7 @@ record PreviousVersion(RedisServer server) {
   }
 
   boolean acquire(LockType type, String token) {
-    return acquire(type, token, "", false, null);
-  }
-
-  boolean enqueue(LockType type, int number) {
-    return acquire(type, LockType.token(number), "", false, LockType.turn(number));
+    return acquire(type, token, "", false);
   }
 
   boolean extend(LockType type, String token) {

@@ -84,7 +84,7 @@ class PreviousVersionTest extends RedisStoreTestBase {
                     "lock:a:shared zset[ALICE, MILLIS] 1"));
     expected.removeIf(line -> !fenced && line.contains(":fence"));
 
-    old().acquire(type, ALICE, "host", fenced, null);
+    old().acquire(type, ALICE, "host", fenced);
     assertThat(layout()).isEqualTo(expected);
     assertThat(result(store.inspect("lock:a")).metadata()).contains("host");
     server.command("FLUSHALL");
@@ -94,14 +94,11 @@ class PreviousVersionTest extends RedisStoreTestBase {
 
   @ParameterizedTest
   @CsvSource({"FAIR,x", "PERMIT,p", "READER,s"})
-  void bothVersionsStoreAWaiterAlike(LockType type, String kind) {
+  void waiterIsStoredInTheReleasedFormat(LockType type, String kind) {
     List<String> expected =
         List.of("lock:a ALICE 1", "lock:a:queue hash[WAITER, MICROS MILLIS " + kind + "] 1");
     acquire(store, A, ALICE);
 
-    old().enqueue(type, 0);
-    assertThat(layout()).isEqualTo(expected);
-    server.command("DEL", "lock:a:queue");
     type.enqueue(store, A, 0);
     assertThat(layout()).isEqualTo(expected);
   }

@@ -60,7 +60,8 @@ import org.springframework.aot.hint.annotation.Reflective;
  *
  * <p>So does a bean that Spring calls without a proxy, such as an aspect or a dependency of a
  * post-processor. Interface methods include those of HTTP interface clients, Spring Data
- * repositories and lambdas.
+ * repositories and lambdas. If a job's bean is in a dependency cycle, all its scheduled methods run
+ * through the proxy.
  *
  * <h2>Scheduled methods</h2>
  *

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.convert.DurationStyle;
@@ -54,17 +55,36 @@ record StoreHealthCheck(LockStore store, Duration timeout, ConfigurableListableB
         .collectSortedList();
   }
 
-  /** Asks the store's lockers, without creating a lazy one. */
+  /** Asks all locker beans but those of other store beans, because a decorator hides its store. */
   private Stream<String> failedAcquisitions() {
-    List<LockStore> views = List.of(store, new SharedStore(store));
-    return Stream.of(beans.getBeanNamesForType(ReactiveLocker.class, false, false))
-        .map(beans::getSingleton)
-        .map(bean -> bean instanceof ReentrantLocker view ? view.unwrap() : bean)
+    List<Object> others =
+        singletons(LockStore.class)
+            .filter(other -> !other.equals(store))
+            .<Object>flatMap(other -> Stream.of(other, new SharedStore(other)))
+            .toList();
+    return singletons(ReactiveLocker.class)
+        .map(StoreHealthCheck::unwrapped)
         .flatMap(
             bean ->
-                bean instanceof LockerHealth locker && views.contains(locker.store())
+                bean instanceof LockerHealth locker && !others.contains(locker.store())
                     ? locker.failedAcquisitions().stream()
                     : Stream.empty());
+  }
+
+  /** Creates no lazy bean. */
+  private <T> Stream<T> singletons(Class<T> type) {
+    return Stream.of(beans.getBeanNamesForType(type, false, false))
+        .map(beans::getSingleton)
+        .filter(type::isInstance)
+        .map(type::cast);
+  }
+
+  private static Object unwrapped(Object locker) {
+    Object target = AopProxyUtils.getSingletonTarget(locker);
+    if (target != null) {
+      return unwrapped(target);
+    }
+    return locker instanceof ReentrantLocker view ? unwrapped(view.unwrap()) : locker;
   }
 
   private TimeoutException noAnswer() {

@@ -30,6 +30,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
@@ -273,16 +274,40 @@ class ActuatorTest {
     }
   }
 
+  private static LockStore fullStore() {
+    return new DelegatingLockStore(InMemoryLockStore.create()) {
+      @Override
+      public Mono<Grant> acquire(AcquireRequest request) {
+        return Mono.error(new StoreFailure(StoreProblem.Reason.SERVER_STATE, true, "OOM", null));
+      }
+    };
+  }
+
+  @Test
+  void failedAcquisitionOfProxiedLockerOnDecoratorIsShown() {
+    ReactiveLocker locker =
+        (ReactiveLocker)
+            new ProxyFactory(ReentrantLocker.wrap(ReactiveLocker.create(fullStore()))).getProxy();
+
+    runner
+        .withBean("reports", ReactiveLocker.class, () -> locker)
+        .run(
+            context -> {
+              locker.tryAcquire("a").onErrorComplete().block(TIMEOUT);
+
+              assertThat(
+                      context
+                          .getBean(StoreHealthIndicator.class)
+                          .health()
+                          .block(TIMEOUT)
+                          .getDetails())
+                  .containsEntry("warnings", List.of("An acquisition has failed: OOM"));
+            });
+  }
+
   @Test
   void failedAcquisitionIsShownForItsOwnStore() {
-    LockStore full =
-        new DelegatingLockStore(InMemoryLockStore.create()) {
-          @Override
-          public Mono<Grant> acquire(AcquireRequest request) {
-            return Mono.error(
-                new StoreFailure(StoreProblem.Reason.SERVER_STATE, true, "OOM", null));
-          }
-        };
+    LockStore full = fullStore();
 
     runner
         .withBean("full", LockStore.class, () -> full, bean -> bean.setPrimary(true))
@@ -298,7 +323,8 @@ class ActuatorTest {
               assertThat(new StoreHealthCheck(full, TIMEOUT, beans).details().block(TIMEOUT))
                   .containsEntry("warnings", List.of("An acquisition has failed: OOM"));
               assertThat(
-                      new StoreHealthCheck(InMemoryLockStore.create(), TIMEOUT, beans)
+                      new StoreHealthCheck(
+                              context.getBean("store", LockStore.class), TIMEOUT, beans)
                           .details()
                           .block(TIMEOUT))
                   .doesNotContainKey("warnings");

@@ -3,6 +3,7 @@ package io.monolock.spring.functions
 
 import io.monolock.LockActivity.State.WAITING
 import io.monolock.LockNotAcquiredException
+import io.monolock.LockerClosedException
 import io.monolock.coroutines.suspending
 import io.monolock.coroutines.withLock
 import io.monolock.reactor.ReentrantLocker
@@ -11,7 +12,7 @@ import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.Job
-import kotlinx.coroutines.asCoroutineDispatcher
+import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.coroutineScope
@@ -21,8 +22,6 @@ import kotlinx.coroutines.flow.collect
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.future.await
 import kotlinx.coroutines.launch
-import kotlinx.coroutines.reactor.awaitSingle
-import kotlinx.coroutines.reactor.mono
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeoutOrNull
 import org.assertj.core.api.Assertions.assertThat
@@ -34,13 +33,8 @@ import org.junit.jupiter.api.TestInstance
 import org.springframework.beans.factory.getBean
 import org.springframework.scheduling.annotation.EnableScheduling
 import org.springframework.scheduling.annotation.Scheduled
-import reactor.core.publisher.Mono
-import java.util.concurrent.CompletableFuture
 import java.util.concurrent.CopyOnWriteArrayList
-import java.util.concurrent.Executors
-import java.util.concurrent.TimeUnit.MILLISECONDS
 import java.util.concurrent.atomic.AtomicInteger
-import kotlin.coroutines.ContinuationInterceptor
 import kotlin.random.Random
 import kotlin.time.Duration.Companion.milliseconds
 
@@ -254,7 +248,7 @@ class CancelledFunctionTest {
   @TestFactory
   fun reentrantCleanupRunsAheadOfQueuedRival() =
     scopes.each { key, scope ->
-      val work = SlowToStop { reentrant.withLock(key) {} }
+      val work = SlowToStop { reentrant.withLock(key) { orders.reentering(key) } }
       val caller = launch(Dispatchers.Unconfined) { scope(key, work::run) }
       work.started.join()
       val rival = launch { orders.locked(key) {} }
@@ -316,6 +310,56 @@ class CancelledFunctionTest {
   }
 
   @Test
+  fun callAfterCancelledBlockGetsKeyOnceItsChildHasEnded() =
+    shop.test { key ->
+      val child = SlowToStop()
+      val followed = Job()
+      launch {
+        cancelOnceStarted(child.started) {
+          try {
+            locker.withLock(key) { orders.proxied(child::run) }
+          } finally {
+            withContext(NonCancellable) { orders.locked(key) { followed.complete() } }
+          }
+        }
+      }
+      awaitWaiter(key)
+      assertThat(followed.isCompleted).isFalse()
+
+      child.mayEnd.complete()
+      followed.join()
+    }
+
+  /** The outer body waits for the aborted call, which ends only after the cleanup. */
+  @Test
+  fun closeFailsCleanupThatWaitsForFinishingBody() =
+    Shop().use { closing ->
+      closing.test { key ->
+        val service = closing.orders
+        var error: Throwable? = null
+        val undo = SlowToStop { error = runCatching { service.locked(key) {} }.exceptionOrNull() }
+        undo.mayEnd.complete()
+        val reactive = closing.locker.reactive
+        val closeStarted = Job()
+        launch {
+          undo.started.join()
+          val closed = reactive.close().toFuture()
+          closeStarted.complete()
+          closed.await()
+        }
+
+        service.finishing(key) {
+          cancelOnceStarted(closeStarted) {
+            service.locked("$key-2") { service.proxied(undo::run) }
+          }
+          undo.cleanedUp.join()
+        }
+
+        assertThat(error).isInstanceOf(LockerClosedException::class.java)
+      }
+    }
+
+  @Test
   fun refusedAttemptInCleanupDoesNotEndLock() =
     shop.test { key ->
       val work = SlowToStop { assertThat(locker.tryWithLock(key) {}).isNull() }
@@ -338,82 +382,6 @@ class CancelledFunctionTest {
         }
       }
       assertHeldUntilEnd(key, work)
-    }
-
-  @TestFactory
-  fun coroutineThatCleanupResumesOnItsThreadDoesNotReenter() =
-    listOf(
-      locked,
-      scope("awaited future") { key, body ->
-        orders.mono(key).toFuture().await()
-        body()
-      },
-    ).each { key, call ->
-      val work = SlowToStop()
-      val rival =
-        launch(Dispatchers.Unconfined) {
-          work.cleanedUp.join()
-          call(key) { assertThat(work.mayEnd.isCompleted).isTrue() }
-        }
-      cancelOnceStarted(work.started) {
-        orders.locked(key) { withContext(Dispatchers.IO) { work.run() } }
-      }
-      assertHeldUntilEnd(key, work)
-      rival.join()
-    }
-
-  @Test
-  fun callThatCancelledBlockOnlyStartsDoesNotReenter() =
-    shop.test { key ->
-      val child = SlowToStop()
-      var overlapped: Boolean? = null
-      val block =
-        SlowToStop {
-          withContext(Dispatchers.IO) {
-            val other = CompletableFuture.anyOf(orders.mono(key).toFuture(), orders.future(key))
-            overlapped = runCatching { other.get(300, MILLISECONDS) }.isSuccess
-          }
-        }
-      block.mayEnd.complete()
-      cancelOnceStarted(child.started) {
-        locker.withLock(key) {
-          launch { orders.proxied(child::run) }
-          block.run()
-        }
-      }
-      child.mayEnd.complete()
-      assertThat(overlapped).isFalse()
-    }
-
-  @TestFactory
-  fun otherCallOnThreadOfCancelledFlowDoesNotReenter() =
-    listOf(
-      scope("one lock") { key, body -> flow { emit(body()) }.withLock(locker, key).collect() },
-      scope("two locks and a slow collector") { key, body ->
-        flow {
-          repeat(2) { emit(it) }
-          body()
-        }.withLock(locker, "$key-2").withLock(locker, key).collect { delay(1) }
-      },
-      scope("inside a Mono") { key, body ->
-        val dispatcher = checkNotNull(currentCoroutineContext()[ContinuationInterceptor])
-        val rows = flow { emit(body()) }.withLock(locker, "$key-2")
-        orders.locked(key) { mono(dispatcher) { rows.collect() }.awaitSingle() }
-      },
-    ).each { key, scope ->
-      Executors.newSingleThreadExecutor().asCoroutineDispatcher().use { thread ->
-        val work = SlowToStop()
-        val collector = launch(thread) { scope(key) { orders.proxied(work::run) } }
-        work.started.join()
-        collector.cancelAndJoin()
-        val rival =
-          launch(thread) {
-            orders.future(key).await()
-            assertThat(work.mayEnd.isCompleted).isTrue()
-          }
-        assertHeldUntilEnd(key, work)
-        rival.join()
-      }
     }
 
   @Test

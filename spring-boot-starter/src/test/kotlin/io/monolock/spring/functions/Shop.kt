@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.spring.functions
 
+import io.monolock.ReactiveLocker
 import io.monolock.coroutines.SuspendingLocker
+import io.monolock.reactor.ReentrantLocker
 import io.monolock.spring.Locked
 import io.monolock.test.RedisServer
 import io.r2dbc.spi.ConnectionFactories
@@ -26,9 +28,7 @@ import org.springframework.context.annotation.Bean
 import org.springframework.r2dbc.connection.R2dbcTransactionManager
 import org.springframework.transaction.annotation.EnableTransactionManagement
 import org.springframework.transaction.annotation.Transactional
-import reactor.core.publisher.Mono
 import java.util.UUID
-import java.util.concurrent.CompletableFuture
 import kotlin.time.Duration.Companion.minutes
 
 typealias Body = suspend () -> Unit
@@ -49,6 +49,9 @@ class Shop(
 
     @Bean
     fun caches() = ConcurrentMapCacheManager()
+
+    @Bean(defaultCandidate = false)
+    fun reentrant(locker: ReactiveLocker): ReactiveLocker = ReentrantLocker.wrap(locker)
   }
 
   open class Orders {
@@ -60,12 +63,6 @@ class Shop(
 
     @Locked(keys = ["#p0"], finishOnCancel = [true])
     open suspend fun finishing(
-      key: String,
-      body: Body,
-    ) = body()
-
-    @Locked(keys = ["#p0"], shared = [true])
-    open suspend fun reading(
       key: String,
       body: Body,
     ) = body()
@@ -95,11 +92,8 @@ class Shop(
 
     open suspend fun proxied(body: Body) = body()
 
-    @Locked(keys = ["#p0"])
-    open fun mono(key: String): Mono<String> = Mono.just(key)
-
-    @Locked(keys = ["#p0"])
-    open fun future(key: String): CompletableFuture<String> = CompletableFuture.completedFuture(key)
+    @Locked(keys = ["#p0"], locker = "reentrant")
+    open suspend fun reentering(key: String) = key
   }
 
   interface Port {

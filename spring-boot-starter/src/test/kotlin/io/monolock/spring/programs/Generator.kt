@@ -79,6 +79,6 @@ class Generator(
   ): Step {
     val request =
       if (oneIn(3)) Call(Call.Kind.entries.random(random), key) else scopeOn(key, place)
-    return FollowUp(millis(100), request)
+    return FollowUp(millis(40), request)
   }
 }

@@ -21,6 +21,7 @@ import kotlinx.coroutines.flow.collect
 import kotlinx.coroutines.flow.flow
 import kotlinx.coroutines.flow.flowOn
 import kotlinx.coroutines.future.await
+import kotlinx.coroutines.job
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.reactor.awaitSingleOrNull
 import kotlinx.coroutines.withContext
@@ -54,6 +55,8 @@ class Interpreter(
   private class PlannedFailure : RuntimeException()
 
   val oracle = Oracle()
+
+  /** Counts the follow-up jobs that ask while the cancelled work still has its lock. */
   val followUps = AtomicInteger()
   private val service = instance.service
   private val locker = instance.locker
@@ -287,9 +290,13 @@ class Interpreter(
   }
 
   private suspend fun followUp(step: FollowUp) {
-    followUps.incrementAndGet()
+    val scope = currentCoroutineContext().job
+    val lock = checkNotNull(HeldLock.current())
     start(currentCoroutineContext().minusKey(Job) + Dispatchers.Default) {
       delay(step.after)
+      if (scope.isCancelled && lock.isValid) {
+        followUps.incrementAndGet()
+      }
       run(listOf(step.request), Frame())
     }
   }

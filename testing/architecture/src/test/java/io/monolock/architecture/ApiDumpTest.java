@@ -11,7 +11,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Compares each published module with the API dump in its {@code api} folder. */
-class ApiCompatibilityTest {
+class ApiDumpTest {
 
   static Stream<String> modules() {
     return Pom.publishedModules().stream().filter(module -> !module.equals("bom"));

@@ -5,7 +5,7 @@ import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
 import kotlin.test.assertFailsWith
 
-class CompatibilityTest {
+class SupportedVersionsTest {
   @Test
   fun unsupportedVersionErrorNamesRequiredVersion() {
     val kotlin =
