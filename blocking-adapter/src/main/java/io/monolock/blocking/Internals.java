@@ -9,11 +9,7 @@ import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 import reactor.core.publisher.Mono;
 
-/**
- * What the starter needs from this package for transactions. Internal API.
- *
- * @hidden
- */
+/** What the starter needs from this package for transactions. Internal API. */
 public final class Internals {
 
   /** Runs the scopes of a locker. */

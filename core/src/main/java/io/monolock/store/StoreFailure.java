@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.store;
 
-
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;

@@ -4,8 +4,8 @@ package io.monolock.redis.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
-import io.monolock.redis.connection.StoreEvents;
 import io.monolock.redis.connection.RedisNode;
+import io.monolock.redis.connection.StoreEvents;
 import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.support.Address;
 import io.monolock.redis.waiting.WakeUps;

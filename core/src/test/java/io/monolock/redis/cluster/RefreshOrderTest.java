@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.lettuce.core.cluster.models.partitions.ClusterPartitionParser;
-import io.monolock.redis.connection.StoreEvents;
 import io.monolock.redis.connection.RedisNode;
+import io.monolock.redis.connection.StoreEvents;
 import io.monolock.redis.connection.Topology.Purpose;
 import io.monolock.redis.durability.GrantRules;
 import io.monolock.redis.support.SharedTimer;
