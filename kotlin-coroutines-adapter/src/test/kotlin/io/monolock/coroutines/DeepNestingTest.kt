@@ -2,8 +2,13 @@
 package io.monolock.coroutines
 
 import com.sun.management.ThreadMXBean
+import io.monolock.ReactiveLocker
+import io.monolock.memory.InMemoryLockStore
+import kotlinx.coroutines.reactor.awaitSingleOrNull
+import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
+import reactor.core.scheduler.Schedulers
 import java.lang.management.ManagementFactory
 
 class DeepNestingTest {
@@ -24,11 +29,16 @@ class DeepNestingTest {
 
   @Test
   fun allocationGrowsAboutLinearlyWithDepth() =
-    runLockTest { env ->
-      env.locker.nest(50)
+    runBlocking<Unit> {
+      val reactive =
+        ReactiveLocker.builder(InMemoryLockStore.create()).publishOn(Schedulers.immediate()).build()
+      val locker = reactive.suspending()
+      locker.nest(50)
 
-      val shallow = env.locker.bytesAllocatedAt(50)
+      val shallow = locker.bytesAllocatedAt(50)
+      val deep = locker.bytesAllocatedAt(500)
+      reactive.close().awaitSingleOrNull()
 
-      assertThat(env.locker.bytesAllocatedAt(500)).isLessThan(25 * shallow)
+      assertThat(deep).isLessThan(25 * shallow)
     }
 }

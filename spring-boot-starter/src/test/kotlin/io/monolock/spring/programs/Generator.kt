@@ -40,7 +40,7 @@ class Generator(
       in 0..2 -> scope(place)
       in 3..4 -> Proxied(steps(place))
       in 5..6 -> Proxied(listOf(Finally(steps(place), listOf(Reenter(held, steps(place))))))
-      7 -> followUp(place, held)
+      7 -> Proxied(listOf(followUp(place, held), Finally(steps(place), listOf(SLOW_CLEANUP))))
       in 8..9 -> Fork(steps(place), steps(place))
       in 10..11 -> TimeLimit(millis(30), steps(place))
       12 -> dispatch(steps(place))
@@ -79,6 +79,10 @@ class Generator(
   ): Step {
     val request =
       if (oneIn(3)) Call(Call.Kind.entries.random(random), key) else scopeOn(key, place)
-    return FollowUp(millis(40), request)
+    return FollowUp(millis(100), request)
+  }
+
+  private companion object {
+    val SLOW_CLEANUP = Work(60, blocks = true)
   }
 }
