@@ -2,13 +2,8 @@
 package io.monolock.coroutines
 
 import com.sun.management.ThreadMXBean
-import io.monolock.ReactiveLocker
-import io.monolock.memory.InMemoryLockStore
-import kotlinx.coroutines.reactor.awaitSingleOrNull
-import kotlinx.coroutines.runBlocking
 import org.assertj.core.api.Assertions.assertThat
 import org.junit.jupiter.api.Test
-import reactor.core.scheduler.Schedulers
 import java.lang.management.ManagementFactory
 
 class DeepNestingTest {
@@ -29,16 +24,11 @@ class DeepNestingTest {
 
   @Test
   fun allocationGrowsAboutLinearlyWithDepth() =
-    runBlocking<Unit> {
-      val reactive =
-        ReactiveLocker.builder(InMemoryLockStore.create()).publishOn(Schedulers.immediate()).build()
-      val locker = reactive.suspending()
-      locker.nest(50)
+    runLockTest { env ->
+      env.locker.nest(50)
 
-      val shallow = locker.bytesAllocatedAt(50)
-      val deep = locker.bytesAllocatedAt(500)
-      reactive.close().awaitSingleOrNull()
+      val shallow = env.locker.bytesAllocatedAt(50)
 
-      assertThat(deep).isLessThan(25 * shallow)
+      assertThat(env.locker.bytesAllocatedAt(500)).isLessThan(25 * shallow)
     }
 }
