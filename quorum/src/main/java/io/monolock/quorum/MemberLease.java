@@ -122,7 +122,11 @@ final class MemberLease {
     return release
         .keys
         .filter(key -> !lease.isDetached(key))
-        .map(keys -> extended.then(store.release(new ReleaseRequest(keys, lease.token, keepFor))))
+        .map(
+            keys ->
+                store
+                    .release(new ReleaseRequest(keys, lease.token, keepFor))
+                    .delayUntil(owned -> extended))
         .orElse(extended);
   }
 

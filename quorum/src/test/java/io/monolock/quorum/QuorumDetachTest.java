@@ -15,6 +15,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.Lock;
 import io.monolock.LockOptions;
 import io.monolock.ReactiveLocker;
+import io.monolock.store.StoreProblem.Reason;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -160,6 +161,23 @@ class QuorumDetachTest {
     quorum.advanceTime(ofMinutes(9));
 
     assertThat(quorum.membersHolding(token)).containsExactly(1, 2, 3);
+  }
+
+  @Test
+  void failedExtensionOfDetachedKeyDoesNotPreventReleaseOfAnother() {
+    ReactiveLocker locker = locker();
+    Lock both =
+        quorum.runForOneSecond(locker.acquire(List.of("a", "b"), LockOptions.of(TTL))).value();
+    LockOptions sameToken = LockOptions.of(TTL).token(both.token());
+    lagging.is(down());
+    quorum.runForOneSecond(both.releaseAndKeepFor(ofMinutes(10)));
+    quorum.runForOneSecond(locker.acquire("b", sameToken));
+    int before = lagging.calls().size();
+
+    lagging.is(TestMember.fails(Reason.SERVER_STATE, false));
+    quorum.advanceTime(ofSeconds(5));
+
+    assertThat(lagging.calls().stream().skip(before)).anyMatch(call -> call.startsWith("release"));
   }
 
   @Test
