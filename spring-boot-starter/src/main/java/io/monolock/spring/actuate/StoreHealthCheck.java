@@ -55,28 +55,32 @@ record StoreHealthCheck(LockStore store, Duration timeout, ConfigurableListableB
         .collectSortedList();
   }
 
-  /** Asks all locker beans but those of other store beans, because a decorator hides its store. */
+  /** Asks the locker beans, without creating a lazy one. */
   private Stream<String> failedAcquisitions() {
-    List<Object> others =
-        singletons(LockStore.class)
-            .filter(other -> !other.equals(store))
-            .<Object>flatMap(other -> Stream.of(other, new SharedStore(other)))
-            .toList();
-    return singletons(ReactiveLocker.class)
-        .map(StoreHealthCheck::unwrapped)
-        .flatMap(
-            bean ->
-                bean instanceof LockerHealth locker && !others.contains(locker.store())
-                    ? locker.failedAcquisitions().stream()
-                    : Stream.empty());
+    return Stream.of(beans.getBeanNamesForType(ReactiveLocker.class, false, false))
+        .flatMap(this::failedAcquisitionsOf);
   }
 
-  /** Creates no lazy bean. */
-  private <T> Stream<T> singletons(Class<T> type) {
-    return Stream.of(beans.getBeanNamesForType(type, false, false))
-        .map(beans::getSingleton)
-        .filter(type::isInstance)
-        .map(type::cast);
+  /** Names a locker whose store is no bean, because it may be a decorator of this store. */
+  private Stream<String> failedAcquisitionsOf(String name) {
+    Object bean = beans.getSingleton(name);
+    if (bean == null || !(unwrapped(bean) instanceof LockerHealth locker)) {
+      return Stream.empty();
+    }
+    Stream<String> failures = locker.failedAcquisitions().stream();
+    if (uses(locker, store)) {
+      return failures;
+    }
+    return Stream.of(beans.getBeanNamesForType(LockStore.class, false, false))
+            .anyMatch(
+                other ->
+                    beans.getSingleton(other) instanceof LockStore known && uses(locker, known))
+        ? Stream.empty()
+        : failures.map(failure -> "Locker '" + name + "': " + failure);
+  }
+
+  private static boolean uses(LockerHealth locker, LockStore store) {
+    return List.of(store, new SharedStore(store)).contains(locker.store());
   }
 
   private static Object unwrapped(Object locker) {

@@ -301,7 +301,8 @@ class ActuatorTest {
                           .health()
                           .block(TIMEOUT)
                           .getDetails())
-                  .containsEntry("warnings", List.of("An acquisition has failed: OOM"));
+                  .containsEntry(
+                      "warnings", List.of("Locker 'reports': An acquisition has failed: OOM"));
             });
   }
 
