@@ -127,6 +127,21 @@ class AcquisitionLogTest {
   }
 
   @Test
+  void grantToWaiterWithAnotherFailureDoesNotEndRejections() {
+    env.get(env.otherLocker().acquire("a", LockOptions.of(ofSeconds(3))));
+    env.store.next(ACQUIRE, fails(Reason.UNAVAILABLE, true));
+    var call = env.run(env.locker.acquire("a", OPTIONS));
+    env.advanceTime(Duration.ofMillis(2_990));
+    env.store.next(ACQUIRE, fails(Reason.SERVER_STATE, true));
+    env.run(env.locker.tryAcquire("b", OPTIONS.waitForStore(Duration.ZERO)));
+
+    env.advanceTime(ofSeconds(2));
+
+    assertThat(call.value()).isNotNull();
+    assertThat(health()).hasSize(1);
+  }
+
+  @Test
   void anotherReasonWarnsAgain() {
     for (int round = 0; round < 3; round++) {
       failWith(Reason.SERVER_STATE);

@@ -86,6 +86,17 @@ class SingleAttemptAfterCancelTest {
   }
 
   @Test
+  void attemptWithTokenOfEnclosingScopeWaitsForReleaseOfAnotherKey() {
+    LockOptions sameToken = OPTIONS.token("t".repeat(22));
+    Lock other = env.get(env.locker.acquire("b", OPTIONS));
+    env.store.next(RELEASE, slowCall);
+    env.run(other.release());
+    Mono<String> both = env.locker.tryAcquire(List.of("a", "b"), sameToken).map(lock -> "done");
+
+    assertSucceedsAfter(slowCall, env.run(env.locker.withLock("a", sameToken, both)));
+  }
+
+  @Test
   void attemptWaitsForScopeNestedInCancelledScope() {
     Flux<Long> rows = env.locker.withLockMany("c", Flux.interval(SECOND, env.time));
     Flux<Long> nested = env.locker.withLockMany("a", env.locker.withLockMany("b", rows));

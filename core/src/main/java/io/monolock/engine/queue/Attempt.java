@@ -314,7 +314,7 @@ final class Attempt extends LeaseCommand<Grant> {
     if (response instanceof Grant.Busy) {
       return Response.REFUSAL;
     }
-    return isTransfer() || (place.wasRefused() && !place.hasFailed())
+    return isTransfer() || (place.wasRefused() && !place.hasMetServerState())
         ? Response.GRANT_TO_WAITER
         : Response.GRANT;
   }

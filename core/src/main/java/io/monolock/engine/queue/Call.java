@@ -56,7 +56,6 @@ final class Call implements Subscription, PartSequence.Caller {
   private final LockStore store;
   private final Executor callbacks;
   private final boolean singleAttempt;
-  private final boolean awaitsOwnReleases;
   private final boolean emptyIfBusy;
   private final Function<Hold, Lock> handleFactory;
   private final CoreSubscriber<? super Lock> subscriber;
@@ -96,21 +95,16 @@ final class Call implements Subscription, PartSequence.Caller {
     EnclosingLocks around = EnclosingLocks.of(acquisition.context());
     this.priority =
         singleAttempt || (around != null && around.isHeld()) ? Priority.HIGH : Priority.NORMAL;
-    this.awaitsOwnReleases = singleAttempt && (around == null || !isInsideOwnLock());
-  }
-
-  /** Must not run under the engine lock. */
-  private boolean isInsideOwnLock() {
-    return LockMode.of(acquisition.options()) != LockMode.PERMIT
-        && EnclosingScope.holdsAny(acquisition.context(), engine.store(), keys().asSet());
   }
 
   /**
-   * Returns whether a refusal is checked again after the releases that this locker has begun. That
-   * of an enclosing scope would wait for this call.
+   * Returns whether an enclosing scope's lock is in the way, which a permit or a supplied token may
+   * share. Must not run under the engine lock.
    */
-  boolean awaitsOwnReleases() {
-    return awaitsOwnReleases;
+  boolean isInsideOwnLock() {
+    return LockMode.of(acquisition.options()) != LockMode.PERMIT
+        && suppliedToken() == null
+        && EnclosingScope.holdsAny(acquisition.context(), engine.store(), keys().asSet());
   }
 
   @Override

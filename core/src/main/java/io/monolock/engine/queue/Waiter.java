@@ -65,7 +65,7 @@ final class Waiter implements PartSequence.PartWait {
     this.call = call;
     this.acquisition = acquisition;
     this.requestedAt = engine.now();
-    if (call.awaitsOwnReleases()) {
+    if (call.isSingleAttempt()) {
       earlierReleases = queues.leases().pendingReleases().mark(acquisition.keys());
     }
   }
@@ -245,6 +245,14 @@ final class Waiter implements PartSequence.PartWait {
                 enqueue(retryAfter);
               }
             });
+    engine.lock().afterUnlock(() -> refuseIfInsideOwnLock(retryAfter));
+  }
+
+  /** The release of an enclosing scope would wait for this call. */
+  private void refuseIfInsideOwnLock(@Nullable Duration retryAfter) {
+    if (call.isInsideOwnLock()) {
+      engine.lock().run(() -> giveUp(notAcquired(retryAfter)));
+    }
   }
 
   void onStoreFailure(StoreFailure failure) {

@@ -33,7 +33,7 @@ public final class AcquisitionLog {
   public enum Response {
     /** The store is reachable. It may still reject every write. */
     REFUSAL,
-    /** A grant to a waiter that has not failed itself, which even a full server makes. */
+    /** A grant to a waiter that the server has never rejected, which even a full server makes. */
     GRANT_TO_WAITER,
     GRANT;
 
