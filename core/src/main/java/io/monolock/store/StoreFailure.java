@@ -17,7 +17,8 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
     HALF_DONE,
     FRESH_GRANT,
     LOGGED,
-    CONNECTING
+    CONNECTING,
+    SPARES_WAITERS
   }
 
   /** The category of the failure. */
@@ -193,6 +194,25 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
    */
   public boolean isConnecting() {
     return traits.contains(Trait.CONNECTING);
+  }
+
+  /**
+   * Marks a rejection from which waiters may be exempt, such as that of a full server. A grant to a
+   * waiter then does not show that the store has recovered.
+   *
+   * @return a copy for which {@link #sparesWaiters} is true
+   */
+  public StoreFailure sparingWaiters() {
+    return copy(Trait.SPARES_WAITERS);
+  }
+
+  /**
+   * Returns whether the store may still serve waiters.
+   *
+   * @return {@code true} for a failure created by {@link #sparingWaiters}
+   */
+  public boolean sparesWaiters() {
+    return traits.contains(Trait.SPARES_WAITERS);
   }
 
   private StoreFailure copy(Trait... added) {

@@ -127,17 +127,23 @@ class AcquisitionLogTest {
   }
 
   @Test
-  void grantToWaiterWithAnotherFailureDoesNotEndRejections() {
+  void grantToWaiterDoesNotEndRejectionThatSparesWaiters() {
     env.get(env.otherLocker().acquire("a", LockOptions.of(ofSeconds(3))));
-    env.store.next(ACQUIRE, fails(Reason.UNAVAILABLE, true));
     var call = env.run(env.locker.acquire("a", OPTIONS));
-    env.advanceTime(Duration.ofMillis(2_990));
-    env.store.next(ACQUIRE, fails(Reason.SERVER_STATE, true));
-    env.run(env.locker.tryAcquire("b", OPTIONS.waitForStore(Duration.ZERO)));
+    env.store.next(
+        ACQUIRE,
+        new CallOutcome() {
+          @Override
+          public <T> Mono<T> of(Mono<T> retry) {
+            return Mono.error(
+                new StoreFailure(Reason.SERVER_STATE, true, "OOM", null).sparingWaiters());
+          }
+        });
 
-    env.advanceTime(ofSeconds(2));
+    env.advanceTime(ofSeconds(5));
 
     assertThat(call.value()).isNotNull();
+    assertThat(recoveries()).isEmpty();
     assertThat(health()).hasSize(1);
   }
 

@@ -274,7 +274,10 @@ final class Attempt extends LeaseCommand<Grant> {
     if (source != null) {
       return transferFrom(source);
     }
-    return parked ? store.park(request).defaultIfEmpty(NOT_PARKED) : store.acquire(request);
+    Mono<Grant> grant =
+        parked ? store.park(request).defaultIfEmpty(NOT_PARKED) : store.acquire(request);
+    // A store learns its topology with the first call.
+    return grant.doOnError(failure -> node = store.nodeOf(keys()));
   }
 
   /** Splits the response of a transfer between the release and this attempt. */
@@ -314,9 +317,7 @@ final class Attempt extends LeaseCommand<Grant> {
     if (response instanceof Grant.Busy) {
       return Response.REFUSAL;
     }
-    return isTransfer() || (place.wasRefused() && !place.hasMetServerState())
-        ? Response.GRANT_TO_WAITER
-        : Response.GRANT;
+    return isTransfer() || place.wasRefused() ? Response.GRANT_TO_WAITER : Response.GRANT;
   }
 
   @Override

@@ -33,14 +33,14 @@ public final class AcquisitionLog {
   public enum Response {
     /** The store is reachable. It may still reject every write. */
     REFUSAL,
-    /** A grant to a waiter that the server has never rejected, which even a full server makes. */
+    /** A grant to a waiter, which even a full server makes. */
     GRANT_TO_WAITER,
     GRANT;
 
-    boolean ends(Reason reason) {
+    boolean ends(StoreFailure failure) {
       return switch (this) {
-        case REFUSAL -> !Failures.isErrorReply(reason);
-        case GRANT_TO_WAITER -> reason != Reason.SERVER_STATE;
+        case REFUSAL -> !Failures.isErrorReply(failure.reason());
+        case GRANT_TO_WAITER -> !failure.sparesWaiters();
         case GRANT -> true;
       };
     }
@@ -105,7 +105,7 @@ public final class AcquisitionLog {
     Incident incident = incidents.computeIfAbsent(reason, first -> open(reason, now));
     incident.failedAt = now;
     if (reason != Reason.MISUSE) { // That concerns one key or token.
-      failed.add(node, reason, message, now);
+      failed.add(node, failure, now);
     }
     if (!failure.isLogged() && incident.needsWarning(message, now)) {
       incident.warning = message;
@@ -139,7 +139,7 @@ public final class AcquisitionLog {
     Set<Reason> ended = EnumSet.noneOf(Reason.class);
     incidents.forEach(
         (reason, incident) -> {
-          if ((response != Response.REFUSAL || response.ends(reason))
+          if ((response != Response.REFUSAL || !Failures.isErrorReply(reason))
               && incident.endsWithSuccess(now)) {
             ended.add(reason);
             endedAt.put(reason, now);

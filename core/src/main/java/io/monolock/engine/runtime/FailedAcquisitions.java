@@ -3,7 +3,7 @@ package io.monolock.engine.runtime;
 
 import static java.util.concurrent.TimeUnit.SECONDS;
 
-import io.monolock.store.StoreProblem.Reason;
+import io.monolock.store.StoreFailure;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -16,25 +16,28 @@ final class FailedAcquisitions {
 
   private static final long RETENTION = SECONDS.toNanos(30);
 
-  private record Entry(String node, Reason reason, String message, long time) {
+  private record Entry(String node, StoreFailure failure, long time) {
     String warning() {
-      return "An acquisition" + (node.isEmpty() ? "" : " on " + node) + " has failed: " + message;
+      return "An acquisition"
+          + (node.isEmpty() ? "" : " on " + node)
+          + " has failed: "
+          + failure.getMessage();
     }
   }
 
   private final Map<String, Entry> byNode = new TreeMap<>();
 
-  void add(String node, Reason reason, String message, long now) {
-    byNode.put(node, new Entry(node, reason, message, now));
+  void add(String node, StoreFailure failure, long now) {
+    byNode.put(node, new Entry(node, failure, now));
   }
 
   /** Forgets the failures of a node, and of an unknown one, that a response shows to be over. */
-  void remove(String node, Predicate<Reason> isOver) {
+  void remove(String node, Predicate<StoreFailure> isOver) {
     byNode
         .values()
         .removeIf(
             entry ->
-                (entry.node.equals(node) || entry.node.isEmpty()) && isOver.test(entry.reason));
+                (entry.node.equals(node) || entry.node.isEmpty()) && isOver.test(entry.failure));
   }
 
   /** Returns one message for each node. */
