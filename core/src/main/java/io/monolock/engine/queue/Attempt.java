@@ -277,7 +277,7 @@ final class Attempt extends LeaseCommand<Grant> {
     Mono<Grant> grant =
         parked ? store.park(request).defaultIfEmpty(NOT_PARKED) : store.acquire(request);
     // A store learns its topology with the first call.
-    return grant.doOnError(failure -> node = store.nodeOf(keys()));
+    return node.isEmpty() ? grant.doOnError(failure -> node = store.nodeOf(keys())) : grant;
   }
 
   /** Splits the response of a transfer between the release and this attempt. */
