@@ -215,9 +215,23 @@ public final class StoreFailure extends RuntimeException implements StoreProblem
     return traits.contains(Trait.SPARES_WAITERS);
   }
 
+  /**
+   * Adds a detail to the message, such as the name of the server.
+   *
+   * @param detail text that follows a semicolon
+   * @return a copy with the longer message
+   */
+  public StoreFailure withDetail(String detail) {
+    return copy(getMessage() + "; " + detail);
+  }
+
   private StoreFailure copy(Trait... added) {
+    return copy("" + getMessage(), added);
+  }
+
+  private StoreFailure copy(String message, Trait... added) {
     Set<Trait> all = Set.copyOf(Stream.concat(traits.stream(), Stream.of(added)).toList());
-    StoreFailure copy = new StoreFailure(reason, isTransient, "" + getMessage(), getCause(), all);
+    StoreFailure copy = new StoreFailure(reason, isTransient, message, getCause(), all);
     Stream.of(getSuppressed()).forEach(copy::addSuppressed);
     return copy;
   }

@@ -60,9 +60,7 @@ public final class ConnectWarning {
       if (connection.hasFailed() || outage.isLogged) {
         return failure.logged();
       }
-      String message = failure.getMessage() + "; still connecting to " + server.get();
-      return new StoreFailure(failure.reason(), failure.isTransient(), message, failure.getCause())
-          .whileConnecting();
+      return failure.withDetail("still connecting to " + server.get()).whileConnecting();
     };
   }
 

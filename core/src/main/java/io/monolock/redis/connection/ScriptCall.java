@@ -6,7 +6,6 @@ import io.lettuce.core.RedisNoScriptException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.reactive.RedisScriptingReactiveCommands;
 import io.monolock.redis.support.ErrorMapping;
-import io.monolock.redis.support.ErrorReply;
 import io.monolock.redis.support.LuaScript;
 import io.monolock.redis.support.ScriptRequest;
 import io.monolock.store.StoreFailure;
@@ -306,7 +305,7 @@ public final class ScriptCall<T> extends Mono<T> {
 
     private void end(StoreFailure failure) {
       if (STATE.getAndSet(this, DONE) == IN_FLIGHT) {
-        subscriber.onError(ErrorReply.isOutOfMemory(failure) ? failure.sparingWaiters() : failure);
+        subscriber.onError(failure);
       }
     }
   }

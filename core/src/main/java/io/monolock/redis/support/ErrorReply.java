@@ -190,8 +190,8 @@ public record ErrorReply(Reason reason, boolean isTransient, String description,
     return DENIAL.equals(in(error));
   }
 
-  public static boolean isOutOfMemory(Throwable error) {
-    return OUT_OF_MEMORY.equals(in(error));
+  boolean isOutOfMemory() {
+    return equals(OUT_OF_MEMORY);
   }
 
   /** Whether a cluster node replied that another node has the keys. */
