@@ -199,7 +199,7 @@ public final class ScriptStore implements LockStore {
 
   @Override
   public Mono<Boolean> extend(ExtendRequest request) {
-    return extensions.extend(request.keys(), request.token(), 1, request.ttl());
+    return extensions.extend(request, 1);
   }
 
   @Override

@@ -115,8 +115,8 @@ final class SharedBatches {
         : Mono.defer(reader.alone);
   }
 
-  Mono<Boolean> extend(LockKeys keys, String token, int weight, Duration ttl) {
-    return extensions.extend(keys, token, weight, ttl);
+  Mono<Boolean> extend(ExtendRequest request, int weight) {
+    return extensions.extend(request, weight);
   }
 
   Flux<ExtendRequest.Result> extendAll(List<ExtendRequest> all) {

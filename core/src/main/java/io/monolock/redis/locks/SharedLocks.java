@@ -125,8 +125,7 @@ final class SharedLocks extends QueuedLocks {
 
   @Override
   public Mono<Boolean> extend(ExtendRequest request) {
-    return throttled(
-        request.keys(), () -> calls.extend(request.keys(), request.token(), weight, request.ttl()));
+    return throttled(request.keys(), () -> calls.extend(request, weight));
   }
 
   /** Weighted holders go through the throttle one by one. */
