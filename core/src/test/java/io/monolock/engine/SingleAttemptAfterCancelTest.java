@@ -97,6 +97,16 @@ class SingleAttemptAfterCancelTest {
   }
 
   @Test
+  void attemptWithAnotherTokenInsideItsOwnLockIsRefusedAtOnce() {
+    Lock other = env.get(env.locker.acquire("b", OPTIONS));
+    env.store.next(RELEASE, slowCall);
+    env.run(other.release());
+    Mono<Lock> both = env.locker.tryAcquire(List.of("a", "b"), OPTIONS.token("t".repeat(22)));
+
+    assertRefused(env.run(env.locker.withLock("a", OPTIONS, both)));
+  }
+
+  @Test
   void attemptWaitsForScopeNestedInCancelledScope() {
     Flux<Long> rows = env.locker.withLockMany("c", Flux.interval(SECOND, env.time));
     Flux<Long> nested = env.locker.withLockMany("a", env.locker.withLockMany("b", rows));

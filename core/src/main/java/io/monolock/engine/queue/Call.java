@@ -98,12 +98,11 @@ final class Call implements Subscription, PartSequence.Caller {
   }
 
   /**
-   * Returns whether an enclosing scope's lock is in the way, which a permit or a supplied token may
-   * share. Must not run under the engine lock.
+   * Returns whether an enclosing scope holds some of the keys, unless this call wants a permit.
+   * Must not run under the engine lock.
    */
   boolean isInsideOwnLock() {
     return LockMode.of(acquisition.options()) != LockMode.PERMIT
-        && suppliedToken() == null
         && EnclosingScope.holdsAny(acquisition.context(), engine.store(), keys().asSet());
   }
 

@@ -142,8 +142,12 @@ final class Waiter implements PartSequence.PartWait {
   }
 
   private void giveUpAt(long time) {
+    setTimeout(time, () -> giveUp(null));
+  }
+
+  private void setTimeout(long time, Runnable action) {
     engine.timers().cancel(timeout);
-    timeout = engine.timers().at(time, () -> giveUp(null));
+    timeout = engine.timers().at(time, action);
   }
 
   /**
@@ -164,8 +168,7 @@ final class Waiter implements PartSequence.PartWait {
     } else {
       responseDeadline = call.waitDeadline();
       long forResponse = Math.min(MAX_TIME_FOR_RESPONSE, (responseDeadline - requestedAt) / 10);
-      engine.timers().cancel(timeout);
-      timeout = engine.timers().at(responseDeadline - forResponse, this::giveUpIfOverloaded);
+      setTimeout(responseDeadline - forResponse, this::giveUpIfOverloaded);
     }
   }
 
@@ -228,12 +231,8 @@ final class Waiter implements PartSequence.PartWait {
     long since = admitted ? engine.now() : requestedAt; // The wait for the store does not count.
     leaveQueue();
     long limit = Nanos.after(since, engine.commandTimeout().multipliedBy(2));
-    timeout =
-        engine
-            .timers()
-            .at(
-                limit,
-                () -> giveUp(call.hasMissedReply() ? storeTimeout() : notAcquired(retryAfter)));
+    setTimeout(
+        limit, () -> giveUp(call.hasMissedReply() ? storeTimeout() : notAcquired(retryAfter)));
     queues
         .leases()
         .pendingReleases()
@@ -245,7 +244,9 @@ final class Waiter implements PartSequence.PartWait {
                 enqueue(retryAfter);
               }
             });
-    engine.lock().afterUnlock(() -> refuseIfInsideOwnLock(retryAfter));
+    if (queue == null && !queues.leases().holdsAny(call.suppliedToken(), keys())) {
+      engine.lock().afterUnlock(() -> refuseIfInsideOwnLock(retryAfter));
+    }
   }
 
   /** The release of an enclosing scope would wait for this call. */
