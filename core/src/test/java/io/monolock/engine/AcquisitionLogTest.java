@@ -13,8 +13,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockStoreException;
+import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.internal.adapter.LockerHealth;
+import io.monolock.internal.store.DelegatingLockStore;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
 import io.monolock.test.CapturedLog;
@@ -26,6 +30,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
+import reactor.util.retry.Retry;
 
 /** What a locker logs about its acquisitions, on any store. */
 class AcquisitionLogTest {
@@ -145,6 +150,30 @@ class AcquisitionLogTest {
     assertThat(call.value()).isNotNull();
     assertThat(recoveries()).isEmpty();
     assertThat(health()).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void firstFailureHasTheNodeThatTheStoreHasLearnedMeanwhile(boolean timesOut) {
+    LockStore learning =
+        new DelegatingLockStore(env.store) {
+          @Override
+          public String nodeOf(LockKeys keys) {
+            return env.store.count(ACQUIRE) == 0 ? "" : "shard-1";
+          }
+        };
+    ReactiveLocker locker =
+        ReactiveLocker.builder(learning).timer(env.time).publishOn(env.time).build();
+    env.store.next(
+        ACQUIRE, timesOut ? ScriptedStore.neverReplies() : fails(Reason.PERMISSION, false));
+
+    env.run(locker.acquire("a", OPTIONS.retry(Retry.max(0))));
+    env.advanceTime(ofSeconds(3));
+
+    assertThat(((LockerHealth) locker).failedAcquisitions())
+        .singleElement()
+        .asString()
+        .contains("on shard-1");
   }
 
   @Test

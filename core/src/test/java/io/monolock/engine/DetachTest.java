@@ -13,13 +13,17 @@ import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.monolock.Lock;
 import io.monolock.LockOptions;
+import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
+import java.lang.ref.Reference;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
@@ -52,6 +56,29 @@ class DetachTest {
     String token = lock.token();
     assertThat(env.get(lock.releaseAndKeepFor(ofSeconds(4)))).isTrue();
     return env.get(env.otherLocker().attach(lock.keys(), token, options.ttl(ofHours(1))));
+  }
+
+  @Test
+  void acquisitionThatIsNeverAnsweredIsForgotten() {
+    env.store.always(ACQUIRE, ScriptedStore.neverReplies());
+    ReactiveLocker unobserved =
+        ReactiveLocker.builder(env.store).timer(env.time).publishOn(env.time).build();
+    WeakReference<String> key = tryToAcquireNewKey(unobserved);
+    env.advanceTime(ofHours(1));
+
+    await()
+        .untilAsserted(
+            () -> {
+              System.gc();
+              assertThat(key.get()).isNull();
+            });
+    Reference.reachabilityFence(unobserved);
+  }
+
+  private WeakReference<String> tryToAcquireNewKey(ReactiveLocker locker) {
+    String key = "key:" + env.store.count(ACQUIRE);
+    env.run(locker.tryAcquire(key, OPTIONS));
+    return new WeakReference<>(key);
   }
 
   private void assertKeepsItsLease(Lock received) {

@@ -6,6 +6,7 @@ import io.monolock.store.LockKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -75,9 +76,14 @@ final class AcquiredKeys {
     Optional<LockKeys> matching = group.keys.filter(condition);
     if (matching.isPresent()) {
       forget(group);
-      group.keys.filter(key -> !matching.get().asSet().contains(key)).ifPresent(this::add);
+      without(group.keys, matching.get()).ifPresent(this::add);
     }
     return matching;
+  }
+
+  static Optional<LockKeys> without(LockKeys keys, LockKeys removed) {
+    Set<String> gone = removed.asSet();
+    return keys.filter(key -> !gone.contains(key));
   }
 
   private void forget(Group group) {

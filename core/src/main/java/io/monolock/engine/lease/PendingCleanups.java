@@ -2,29 +2,37 @@
 package io.monolock.engine.lease;
 
 import io.monolock.store.LockKeys;
-import java.util.HashMap;
-import java.util.HashSet;
+import java.lang.ref.WeakReference;
+import java.util.Collections;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.WeakHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The keys that this locker may release later without a caller asking for it: those of a {@link
  * RepeatedRelease}, and of an attempt whose response is overdue. Both can outlast their lease.
  * Detaching a key removes it from all of them, whereas a later acquisition starts afresh.
+ *
+ * <p>Cleanups are referenced weakly, because a store may answer at any time or never.
  */
 final class PendingCleanups {
 
-  private final Map<String, Set<Cleanup>> byToken = new HashMap<>();
+  private final Map<String, WeakReference<Group>> byToken = new WeakHashMap<>();
+
+  /** The cleanups of one token. It keeps the key of its map entry reachable. */
+  private record Group(String token, Set<Cleanup> cleanups) {}
 
   /** The keys of one repetition or attempt. */
-  final class Cleanup {
-    private final String token;
+  static final class Cleanup {
+    @SuppressWarnings("unused") // keeps the group reachable
+    private final Group group;
+
     private @Nullable LockKeys keys;
 
-    private Cleanup(String token, LockKeys keys) {
-      this.token = token;
+    private Cleanup(Group group, LockKeys keys) {
+      this.group = group;
       this.keys = keys;
     }
 
@@ -32,24 +40,30 @@ final class PendingCleanups {
     Optional<LockKeys> keys() {
       return Optional.ofNullable(keys);
     }
-
-    void close() {
-      byToken.computeIfPresent(
-          token, (same, all) -> all.remove(this) && all.isEmpty() ? null : all);
-    }
   }
 
   Cleanup open(String token, LockKeys keys) {
-    Cleanup cleanup = new Cleanup(token, keys);
-    byToken.computeIfAbsent(token, first -> new HashSet<>()).add(cleanup);
+    Group group = find(token).orElseGet(() -> addGroup(token));
+    Cleanup cleanup = new Cleanup(group, keys);
+    group.cleanups.add(cleanup);
     return cleanup;
   }
 
   void onDetached(String token, LockKeys detached) {
-    Set<String> gone = detached.asSet();
-    for (Cleanup cleanup : byToken.getOrDefault(token, Set.of())) {
+    for (Cleanup cleanup : find(token).map(Group::cleanups).orElse(Set.of())) {
       cleanup.keys =
-          cleanup.keys().flatMap(all -> all.filter(key -> !gone.contains(key))).orElse(null);
+          cleanup.keys().flatMap(all -> AcquiredKeys.without(all, detached)).orElse(null);
     }
+  }
+
+  private Optional<Group> find(String token) {
+    return Optional.ofNullable(byToken.get(token)).map(WeakReference::get);
+  }
+
+  private Group addGroup(String token) {
+    Group group = new Group(token, Collections.newSetFromMap(new WeakHashMap<>()));
+    byToken.remove(token); // An old entry would keep its own instance of the token as the key.
+    byToken.put(token, new WeakReference<>(group));
+    return group;
   }
 }

@@ -32,7 +32,6 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   private final Cleanup cleanup;
   private final LockKeys keys;
   private final Duration keepFor;
-  private boolean isRetried;
 
   static void schedule(Lease lease, LockKeys keys, boolean afterMinimumHold) {
     LockOptions options = lease.lastAcquisition().options();
@@ -58,8 +57,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
                 cleanup
                     .keys()
                     .filter(keys -> !lease.isTokenInUse())
-                    .ifPresentOrElse(
-                        keys -> new RepeatedRelease(lease, cleanup, keys).start(), cleanup::close));
+                    .ifPresent(keys -> new RepeatedRelease(lease, cleanup, keys).start()));
   }
 
   private void start() {
@@ -83,9 +81,6 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
 
   @Override
   protected void onResponse(Boolean owned) {
-    if (!isRetried) {
-      cleanup.close();
-    }
     if (owned) {
       lease.listener().onKeysFreed(keys, lease);
     }
@@ -95,10 +90,7 @@ final class RepeatedRelease extends StoreCommand<Boolean> {
   protected void onFailure(StoreFailure failure) {
     engine.lock().afterUnlock(() -> LOG.debug("Could not repeat the release of {}", keys, failure));
     if (failure.isTransient() && engine.now() < lease.latestExpiry()) {
-      isRetried = true;
       sendAfter(DELAY, lease, cleanup);
-    } else {
-      cleanup.close();
     }
   }
 }

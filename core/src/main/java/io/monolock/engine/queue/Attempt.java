@@ -274,10 +274,15 @@ final class Attempt extends LeaseCommand<Grant> {
     if (source != null) {
       return transferFrom(source);
     }
-    Mono<Grant> grant =
-        parked ? store.park(request).defaultIfEmpty(NOT_PARKED) : store.acquire(request);
-    // A store learns its topology with the first call.
-    return node.isEmpty() ? grant.doOnError(failure -> node = store.nodeOf(keys())) : grant;
+    return parked ? store.park(request).defaultIfEmpty(NOT_PARKED) : store.acquire(request);
+  }
+
+  /** A store learns its topology with the first call. */
+  @Override
+  protected void beforeFailure() {
+    if (node.isEmpty()) {
+      node = store.nodeOf(keys());
+    }
   }
 
   /** Splits the response of a transfer between the release and this attempt. */

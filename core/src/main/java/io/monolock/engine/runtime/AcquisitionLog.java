@@ -37,12 +37,12 @@ public final class AcquisitionLog {
     GRANT_TO_WAITER,
     GRANT;
 
+    boolean mayEnd(Reason reason) {
+      return this != REFUSAL || !Failures.isErrorReply(reason);
+    }
+
     boolean ends(StoreFailure failure) {
-      return switch (this) {
-        case REFUSAL -> !Failures.isErrorReply(failure.reason());
-        case GRANT_TO_WAITER -> !failure.sparesWaiters();
-        case GRANT -> true;
-      };
+      return mayEnd(failure.reason()) && !(this == GRANT_TO_WAITER && failure.sparesWaiters());
     }
   }
 
@@ -139,8 +139,7 @@ public final class AcquisitionLog {
     Set<Reason> ended = EnumSet.noneOf(Reason.class);
     incidents.forEach(
         (reason, incident) -> {
-          if ((response != Response.REFUSAL || !Failures.isErrorReply(reason))
-              && incident.endsWithSuccess(now)) {
+          if (response.mayEnd(reason) && incident.endsWithSuccess(now)) {
             ended.add(reason);
             endedAt.put(reason, now);
           }

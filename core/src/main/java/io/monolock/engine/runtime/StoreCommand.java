@@ -20,8 +20,8 @@ import reactor.util.context.Context;
  * timeout is reported to {@link #onFailure}, and a response that arrives later is still passed to
  * {@link #onResponse}.
  *
- * <p>{@link #call}, {@link #onSubscribed} and the subscriber methods run without the engine lock.
- * All other methods require it.
+ * <p>{@link #call}, {@link #onSubscribed}, {@link #beforeFailure} and the subscriber methods run
+ * without the engine lock. All other methods require it.
  */
 public abstract class StoreCommand<T> implements CoreSubscriber<T> {
 
@@ -74,8 +74,10 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
    */
   protected void onFinished(boolean inDoubt) {}
 
-  /** Called when the store has answered, however late, or the command was withdrawn. */
-  protected void onDone() {}
+  /**
+   * Called without the engine lock, before an error or the timeout of a sent command is handled.
+   */
+  protected void beforeFailure() {}
 
   /** Returns how long after the timeout a response is still expected. */
   protected Duration gracePeriod() {
@@ -153,9 +155,18 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
         .lock()
         .afterUnlock(
             () -> {
+              runBeforeFailure();
               Duration disconnected = reportTimeoutToStore();
               engine.lock().run(() -> onTimeoutReported(extensible ? disconnected : Duration.ZERO));
             });
+  }
+
+  private void runBeforeFailure() {
+    try {
+      beforeFailure();
+    } catch (Throwable e) {
+      LOG.error("The store threw an exception when it was asked about a failed call", e);
+    }
   }
 
   /** Lets the store replace a dead connection, and returns how long it had no connection. */
@@ -200,7 +211,6 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
     state = State.DONE;
     engine.timers().cancel(timeout);
     timeout = null;
-    onDone();
     return previous;
   }
 
@@ -256,6 +266,7 @@ public abstract class StoreCommand<T> implements CoreSubscriber<T> {
 
   @Override
   public final void onError(Throwable error) {
+    runBeforeFailure();
     StoreFailure failure = Failures.fromStore(error);
     engine.lock().run(() -> fail(failure));
   }
