@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.monolock.engine.queue;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import io.monolock.internal.GrantDecay;
+import io.monolock.internal.GrantDecay.Count;
 
 /**
  * Decides how many waiters for a contended semaphore talk to the store. Times are in nanoseconds.
@@ -24,13 +25,11 @@ final class PermitWindow {
   // A grant is recent for a little longer than it takes to replace an entry: two round trips and a
   // wake-up gap. Much longer, and the entries of evenly loaded lockers would double the scripts.
   private static final int RECENT_ROUND_TRIPS = 3;
-  private static final long WAKE_UP_GAP = MILLISECONDS.toNanos(5);
 
   private final boolean isFifo;
   private int growth;
-  private long roundTrip;
-  private double recentGrants;
-  private long grantedAt;
+  private final GrantDecay decay = new GrantDecay(RECENT_ROUND_TRIPS);
+  private Count grants = Count.NONE;
 
   PermitWindow(boolean isFifo) {
     this.isFifo = isFifo;
@@ -42,7 +41,7 @@ final class PermitWindow {
 
   /** Returns the number of entries that recent grants call for, which can be 0. */
   int sizeForOrder(long now) {
-    return isFifo && recency(now) > 0 ? Math.min((int) recentGrants, WaitStrategy.MAX_PLACES) : 0;
+    return isFifo ? Math.min(decay.recent(grants, now), WaitStrategy.MAX_PLACES) : 0;
   }
 
   private int minimum() {
@@ -50,8 +49,7 @@ final class PermitWindow {
   }
 
   void onGranted(long now, boolean afterRefusal) {
-    recentGrants = recentGrants * recency(now) + 1;
-    grantedAt = now;
+    grants = decay.plusGrant(grants, now);
     if (!afterRefusal) {
       growth = Math.min(growth + 1, WaitStrategy.MAX_PLACES - minimum());
     }
@@ -62,12 +60,6 @@ final class PermitWindow {
   }
 
   void onRoundTrip(long measured) {
-    roundTrip = roundTrip == 0 ? measured : roundTrip + (measured - roundTrip) / 4;
-  }
-
-  /** Falls from 1 at the last grant to 0 when that is no longer recent. */
-  private double recency(long now) {
-    double age = now - grantedAt;
-    return Math.max(0, 1 - age / (RECENT_ROUND_TRIPS * roundTrip + WAKE_UP_GAP));
+    decay.onRoundTrip(measured);
   }
 }
