@@ -22,7 +22,6 @@ import io.monolock.engine.ScriptedStore.CallOutcome;
 import io.monolock.engine.ScriptedStore.HeldBack;
 import io.monolock.store.StoreFailure;
 import io.monolock.store.StoreProblem.Reason;
-import java.lang.ref.Reference;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.List;
@@ -54,6 +53,7 @@ class DetachTest {
 
   private Lock detach(Lock lock, LockOptions options) {
     String token = lock.token();
+    System.gc(); // Pending cleanups are referenced weakly.
     assertThat(env.get(lock.releaseAndKeepFor(ofSeconds(4)))).isTrue();
     return env.get(env.otherLocker().attach(lock.keys(), token, options.ttl(ofHours(1))));
   }
@@ -72,7 +72,7 @@ class DetachTest {
               System.gc();
               assertThat(key.get()).isNull();
             });
-    Reference.reachabilityFence(unobserved);
+    env.run(unobserved.close()); // It has to stay reachable until here.
   }
 
   private WeakReference<String> tryToAcquireNewKey(ReactiveLocker locker) {

@@ -10,8 +10,12 @@ import io.monolock.Lock;
 import io.monolock.LockNotAcquiredException;
 import io.monolock.LockOptions;
 import io.monolock.LockerClosedException;
+import io.monolock.ReactiveLocker;
 import io.monolock.engine.ScriptedStore.HeldBack;
+import io.monolock.internal.store.DelegatingLockStore;
 import io.monolock.store.InVirtualTime.SignalProbe;
+import io.monolock.store.LockKeys;
+import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
 import java.util.List;
@@ -19,6 +23,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
@@ -85,15 +90,30 @@ class SingleAttemptAfterCancelTest {
     assertSucceedsAfter(slowCall, attempt);
   }
 
-  @Test
-  void attemptWithTokenOfEnclosingScopeWaitsForReleaseOfAnotherKey() {
+  @ParameterizedTest
+  @CsvSource({"false, false", "true, false", "false, true"})
+  void attemptWithTokenOfEnclosingScopeWaitsForReleaseOfAnotherKey(
+      boolean isPartitioned, boolean isScopeOfOtherLocker) {
+    LockStore store =
+        new DelegatingLockStore(env.store) {
+          @Override
+          public List<LockKeys> partition(LockKeys keys) {
+            return isPartitioned
+                ? keys.asList().stream().map(LockKeys::of).toList()
+                : List.of(keys);
+          }
+        };
+    ReactiveLocker.Builder builder =
+        ReactiveLocker.builder(store).timer(env.time).publishOn(env.time);
+    ReactiveLocker locker = builder.build();
+    ReactiveLocker outer = isScopeOfOtherLocker ? builder.build() : locker;
     LockOptions sameToken = OPTIONS.token("t".repeat(22));
-    Lock other = env.get(env.locker.acquire("b", OPTIONS));
+    Lock other = env.get(locker.acquire("b", OPTIONS));
     env.store.next(RELEASE, slowCall);
     env.run(other.release());
-    Mono<String> both = env.locker.tryAcquire(List.of("a", "b"), sameToken).map(lock -> "done");
+    Mono<String> both = locker.tryAcquire(List.of("a", "b"), sameToken).map(lock -> "done");
 
-    assertSucceedsAfter(slowCall, env.run(env.locker.withLock("a", sameToken, both)));
+    assertSucceedsAfter(slowCall, env.run(outer.withLock("a", sameToken, both)));
   }
 
   @Test

@@ -21,8 +21,8 @@ import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -246,12 +246,13 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   }
 
   @Override
-  public Set<String> heldKeys(Predicate<LockStore> stores) {
+  public Set<String> heldKeys(BiPredicate<LockStore, String> selected) {
     Set<String> keys = new TreeSet<>();
     for (GuardedSubscriber<?> scope = ownsLock ? this : enclosingScope;
         scope != null;
         scope = scope.enclosingScope) {
-      if (scope.lock.isValid() && stores.test(scope.lock.store())) {
+      if (scope.lock.isValid()
+          && selected.test(scope.lock.store(), scope.lock.hold().lease().token())) {
         keys.addAll(scope.lock.keys());
       }
     }

@@ -98,12 +98,13 @@ final class Call implements Subscription, PartSequence.Caller {
   }
 
   /**
-   * Returns whether an enclosing scope holds some of the keys, unless this call wants a permit.
-   * Must not run under the engine lock.
+   * Returns whether an enclosing scope holds some of the keys under another token, unless this call
+   * wants a permit. Must not run under the engine lock.
    */
   boolean isInsideOwnLock() {
     return LockMode.of(acquisition.options()) != LockMode.PERMIT
-        && EnclosingScope.holdsAny(acquisition.context(), engine.store(), keys().asSet());
+        && EnclosingScope.holdsAny(
+            acquisition.context(), engine.store(), suppliedToken(), keys().asSet());
   }
 
   @Override

@@ -244,7 +244,7 @@ final class Waiter implements PartSequence.PartWait {
                 enqueue(retryAfter);
               }
             });
-    if (queue == null && !queues.leases().holdsAny(call.suppliedToken(), keys())) {
+    if (queue == null) {
       engine.lock().afterUnlock(() -> refuseIfInsideOwnLock(retryAfter));
     }
   }

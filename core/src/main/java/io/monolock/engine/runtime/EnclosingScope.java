@@ -6,32 +6,37 @@ import io.monolock.internal.Text;
 import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.store.LockStore;
 import java.util.Collections;
-import java.util.Objects;
 import java.util.Set;
-import java.util.function.Predicate;
+import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 import reactor.util.context.ContextView;
 
 /** A running body, as the acquisitions in it find it in their context. */
 public interface EnclosingScope extends EnclosingLocks {
 
-  /** Returns the keys that the scopes around this body hold in the selected stores. */
-  Set<String> heldKeys(Predicate<LockStore> stores);
+  /** Returns the keys that the scopes around this body hold, selected by store and token. */
+  Set<String> heldKeys(BiPredicate<LockStore, String> selected);
 
-  /** Returns whether a scope around a call holds one of the keys in an equal store. */
-  static boolean holdsAny(ContextView call, LockStore store, Set<String> keys) {
-    return !Collections.disjoint(keys, keysAround(call, each -> Objects.equals(each, store)));
+  /**
+   * Returns whether a scope around a call holds one of the keys in an equal store, under another
+   * token.
+   */
+  static boolean holdsAny(
+      ContextView call, LockStore store, @Nullable String token, Set<String> keys) {
+    return !Collections.disjoint(
+        keys, keysAround(call, (each, owner) -> each.equals(store) && !owner.equals(token)));
   }
 
-  /** Returns the keys that the scopes around a call hold in the selected stores. */
-  static Set<String> keysAround(ContextView call, Predicate<LockStore> stores) {
+  /** Returns the keys that the scopes around a call hold, selected by store and token. */
+  static Set<String> keysAround(ContextView call, BiPredicate<LockStore, String> selected) {
     return EnclosingLocks.of(call) instanceof EnclosingScope scope
-        ? scope.heldKeys(stores)
+        ? scope.heldKeys(selected)
         : Set.of();
   }
 
   /** Adds the keys that a waiter holds itself to its timeout, as they may be the cause. */
   static LockNotAcquiredException explain(LockNotAcquiredException timeout, ContextView waiter) {
-    Set<String> held = keysAround(waiter, anyStore -> true); // Two stores may share a server.
+    Set<String> held = keysAround(waiter, (store, token) -> true); // Stores may share a server.
     if (held.isEmpty()) {
       return timeout;
     }
