@@ -52,7 +52,10 @@ class CompileErrorTest {
       """locker.withLock("a", options) { println("no Mono") }""",
       """locker.withLock("a") { println("no Mono") }""",
       """locker.tryWithLock("a") { println("no Mono") }""",
-      // ReactiveLocker has no tryWithLock that takes a Kotlin duration.
+      // These methods of ReactiveLocker take no Kotlin duration.
+      """locker.acquire("a", 3.seconds)""",
+      """locker.acquire(keys, 3.seconds) { fenced = true }""",
+      """locker.tryAcquire("a", 3.seconds)""",
       """locker.tryWithLock("a", 3.seconds) { work() }""",
       // A Mono is not a lock.
       """locker.acquire("a", options = options)""",
@@ -66,9 +69,9 @@ class CompileErrorTest {
 
   private val accepted =
     listOf(
-      """locker.acquire("a", 3.seconds)""",
-      """locker.acquire(keys, 3.seconds) { fenced = true }""",
-      """locker.tryAcquire("a", 3.seconds)""",
+      """suspending.acquire("a", 3.seconds)""",
+      """suspending.acquire(keys, 3.seconds) { fenced = true }""",
+      """suspending.tryAcquire("a", 3.seconds)""",
       """suspending.withLock("a", options) { work() }""",
       """suspending.withLock("a") { lock -> work(lock) }""",
       """if (suspending.tryAcquire("a", lockOptions(ttl = 3.seconds)) == null) return""",
