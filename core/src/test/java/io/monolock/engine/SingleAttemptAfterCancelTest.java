@@ -127,6 +127,17 @@ class SingleAttemptAfterCancelTest {
   }
 
   @Test
+  void readerInsideReadLockWaitsForReleaseOfAnotherKey() {
+    LockOptions shared = OPTIONS.shared(true);
+    Lock writer = env.get(env.locker.acquire("b", OPTIONS));
+    env.store.next(RELEASE, slowCall);
+    env.run(writer.release());
+    Mono<String> both = env.locker.tryWithLock(List.of("a", "b"), shared, Mono.just("done"));
+
+    assertSucceedsAfter(slowCall, env.run(env.locker.withLock("a", shared, both)));
+  }
+
+  @Test
   void attemptWaitsForScopeNestedInCancelledScope() {
     Flux<Long> rows = env.locker.withLockMany("c", Flux.interval(SECOND, env.time));
     Flux<Long> nested = env.locker.withLockMany("a", env.locker.withLockMany("b", rows));

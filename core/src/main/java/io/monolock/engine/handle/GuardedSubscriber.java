@@ -12,7 +12,6 @@ import io.monolock.internal.Text;
 import io.monolock.internal.adapter.EnclosingLocks;
 import io.monolock.internal.adapter.Finisher;
 import io.monolock.internal.adapter.LockedRequest;
-import io.monolock.store.LockStore;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,8 +20,8 @@ import java.util.TreeSet;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BiPredicate;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscription;
@@ -246,13 +245,12 @@ final class GuardedSubscriber<T> implements CoreSubscriber<T>, Subscription, Enc
   }
 
   @Override
-  public Set<String> heldKeys(BiPredicate<LockStore, String> selected) {
+  public Set<String> heldKeys(Predicate<Owner> selected) {
     Set<String> keys = new TreeSet<>();
     for (GuardedSubscriber<?> scope = ownsLock ? this : enclosingScope;
         scope != null;
         scope = scope.enclosingScope) {
-      if (scope.lock.isValid()
-          && selected.test(scope.lock.store(), scope.lock.hold().lease().token())) {
+      if (scope.lock.isValid() && selected.test(scope.lock.owner())) {
         keys.addAll(scope.lock.keys());
       }
     }

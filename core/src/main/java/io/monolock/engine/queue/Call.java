@@ -23,9 +23,11 @@ import io.monolock.store.LockKeys;
 import io.monolock.store.LockStore;
 import io.monolock.store.StoreProblem;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Subscription;
 import reactor.core.CoreSubscriber;
@@ -97,14 +99,22 @@ final class Call implements Subscription, PartSequence.Caller {
         singleAttempt || (around != null && around.isHeld()) ? Priority.HIGH : Priority.NORMAL;
   }
 
-  /**
-   * Returns whether an enclosing scope holds some of the keys under another token, unless this call
-   * wants a permit. Must not run under the engine lock.
-   */
-  boolean isInsideOwnLock() {
+  /** Returns whether an enclosing scope excludes this call. Must not run under the engine lock. */
+  boolean isExcludedByOwnLock() {
+    boolean isReader = LockMode.of(acquisition.options()) == LockMode.SHARED;
+    return isInsideOwnLock(mode -> !isReader || mode != LockMode.SHARED);
+  }
+
+  /** A permit, or a call with a scope's token, can hold the keys beside that scope. */
+  private boolean isInsideOwnLock(Predicate<LockMode> scopeModes) {
+    Predicate<EnclosingScope.Owner> isRival =
+        owner ->
+            owner.store().equals(engine.store())
+                && !owner.token().equals(suppliedToken())
+                && scopeModes.test(owner.mode());
     return LockMode.of(acquisition.options()) != LockMode.PERMIT
-        && EnclosingScope.holdsAny(
-            acquisition.context(), engine.store(), suppliedToken(), keys().asSet());
+        && !Collections.disjoint(
+            keys().asSet(), EnclosingScope.keysAround(acquisition.context(), isRival));
   }
 
   @Override
@@ -409,7 +419,7 @@ final class Call implements Subscription, PartSequence.Caller {
    */
   private LockNotAcquiredException explain(LockNotAcquiredException timeout) {
     LockNotAcquiredException explained = EnclosingScope.explain(timeout, acquisition.context());
-    if (!isSingleAttempt() && isInsideOwnLock()) {
+    if (!isSingleAttempt() && isInsideOwnLock(anyMode -> true)) {
       engine.lock().run(() -> engine.warnings().waitedForOwnScope(explained));
     }
     return explained;

@@ -251,7 +251,7 @@ final class Waiter implements PartSequence.PartWait {
 
   /** The release of an enclosing scope would wait for this call. */
   private void refuseIfInsideOwnLock(@Nullable Duration retryAfter) {
-    if (call.isInsideOwnLock()) {
+    if (call.isExcludedByOwnLock()) {
       engine.lock().run(() -> giveUp(notAcquired(retryAfter)));
     }
   }
